@@ -11,7 +11,16 @@ from compat.recording import RELEASES, Session, pack, shape
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}
 READS = ("scan G P --columns _row_id,id", "count G --at 2")
-COMMANDS = ("verify G", *READS, "load G P=p.csv", "remote G --detach", "load G P=p.csv", *READS, "gc G --keep 1", "verify G")
+COMMANDS = (
+    "verify G",
+    *READS,
+    "load G P=p.csv",
+    "remote G --detach",
+    "load G P=p.csv",
+    *READS,
+    "gc G --keep 1",
+    "verify G",
+)
 
 
 class Freezer(Session):  # type: ignore[misc]

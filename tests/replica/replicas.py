@@ -31,9 +31,12 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
 
     def serve_graph(self, name: str = "G", **settings: Any) -> str:
         """Returns the graph's URL."""
-        tokens = [entry("reader", "read"), entry("admin", "admin"),
-                  {**entry("limited", "read"), "branches": ["main", "side"]},
-                  {**entry("side-only", "read"), "branches": ["side"]}]
+        tokens = [
+            entry("reader", "read"),
+            entry("admin", "admin"),
+            {**entry("limited", "read"), "branches": ["main", "side"]},
+            {**entry("side-only", "read"), "branches": ["side"]},
+        ]
         self.configure({"path": name, "tokens": tokens, **settings}, api={"listen": f"127.0.0.1:{self.port}"})
         self.serve()
         return str(self.url(name))
@@ -41,8 +44,11 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
     def use_bucket(self) -> str:
         """Returns the address for a graph."""
         store = shared_server()
-        self.environment: dict[str, str] = {**without_aws(self.environment), **store.environment,
-                                            "SLUICE_CACHE_DIR": self.path("cache")}
+        self.environment: dict[str, str] = {
+            **without_aws(self.environment),
+            **store.environment,
+            "SLUICE_CACHE_DIR": self.path("cache"),
+        }
         return f"s3://{store.make_bucket()}/origin"
 
     def people(self, keys: Any, name: str = "person", file: str = "p.csv") -> str:
@@ -66,7 +72,9 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
         for kind, ends in (("nodes", []), ("edges", ["from", "to"])):
             for name, definition in schema.get(kind, {}).items():
                 columns = ",".join(["_row_id", *ends, *definition.get("properties", ())])
-                found[name] = sorted(self.done("scan", graph, name, "--columns", columns, "--json", *words).out.splitlines())
+                found[name] = sorted(
+                    self.done("scan", graph, name, "--columns", columns, "--json", *words).out.splitlines()
+                )
         return found
 
     def check_equal(self, replica: str = "R", origin: str = "G", *words: str) -> None:

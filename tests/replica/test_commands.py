@@ -26,9 +26,16 @@ class Commands(ReplicaTest):
 
     def test_requests_that_cannot_be_met_leave_nothing(self) -> None:
         self.assertIn("add --replica", self.refused(2, "clone", "G", "R").err)
-        self.assertIn("set SLUICE_TOKEN", self.refused(2, "clone", "http://u:secret@127.0.0.1:1/G", "R", "--replica").err)
-        for code, *words in (("NOT_FOUND", "absent", "R"), ("NOT_FOUND", "G", "R", "--branch", "absent"),
-                             ("ALREADY_EXISTS", "G"), ("USAGE", "G", "s3://bucket/R"), ("USAGE", "G", "R", "--depth", "0")):
+        self.assertIn(
+            "set SLUICE_TOKEN", self.refused(2, "clone", "http://u:secret@127.0.0.1:1/G", "R", "--replica").err
+        )
+        for code, *words in (
+            ("NOT_FOUND", "absent", "R"),
+            ("NOT_FOUND", "G", "R", "--branch", "absent"),
+            ("ALREADY_EXISTS", "G"),
+            ("USAGE", "G", "s3://bucket/R"),
+            ("USAGE", "G", "R", "--depth", "0"),
+        ):
             self.assertEqual(self.code_of("clone", *words, "--replica"), code, words)
         self.assertEqual([name for name in os.listdir(self.folder) if "R" in name], [])
         for command in "pull", "remote":
@@ -67,12 +74,21 @@ class Commands(ReplicaTest):
         self.assertLessEqual(self.pull()["bytes"], 1.1 * written)
 
     def test_lenders_and_key_directories_arrive_and_indexes_are_built(self) -> None:
-        schema = {"nodes": {"N": {"key": "id", "properties": {"id": "string", "a": "int64", "b": "string"},
-                                  "indexes": {"by_a": {"kind": "sorted", "on": ["a"]}}}},
-                  "edges": {"E": {"from": "N", "to": "N"}}}
+        schema = {
+            "nodes": {
+                "N": {
+                    "key": "id",
+                    "properties": {"id": "string", "a": "int64", "b": "string"},
+                    "indexes": {"by_a": {"kind": "sorted", "on": ["a"]}},
+                }
+            },
+            "edges": {"E": {"from": "N", "to": "N"}},
+        }
         self.init(schema, "H")
         nodes = self.write("n.csv", "id,a,b\n" + "".join(f"node-{key},{key},text {key}\n" for key in range(9000)))
-        edges = self.write("e.csv", "from,to\n" + "".join(f"node-{key % 9000},node-{key * 7 % 9000}\n" for key in range(70000)))
+        edges = self.write(
+            "e.csv", "from,to\n" + "".join(f"node-{key % 9000},node-{key * 7 % 9000}\n" for key in range(70000))
+        )
         self.done("load", "H", "N=" + nodes, "E=" + edges)
         self.done("optimize", "H")
         self.done("query", "H", "MATCH (n:N) SET n.a = n.a + 1", env={"SLUICE_TEST_BORROW": "1"})
@@ -89,13 +105,32 @@ class Commands(ReplicaTest):
         self.write("m.jsonl", json.dumps({"op": "insert", "node": "P", "set": {"id": 900, "name": "x"}}))
         self.write("next.json", {**SCHEMA, "nodes": {**SCHEMA["nodes"], "Q": {}}})
         people = self.people([900])
-        for command in (f"load R {people}", f"load R {people} --create-branch --branch b", "import R p.csv",
-                        "mutate R m.jsonl", "query R CREATE(:Q)", "schema apply R next.json", "revert R --to 1",
-                        "undo R head", "optimize R", "optimize R --purge", "index R", "branch create R b",
-                        "branch delete R b", "checkpoint create R c", "checkpoint delete R c"):
+        for command in (
+            f"load R {people}",
+            f"load R {people} --create-branch --branch b",
+            "import R p.csv",
+            "mutate R m.jsonl",
+            "query R CREATE(:Q)",
+            "schema apply R next.json",
+            "revert R --to 1",
+            "undo R head",
+            "optimize R",
+            "optimize R --purge",
+            "index R",
+            "branch create R b",
+            "branch delete R b",
+            "checkpoint create R c",
+            "checkpoint delete R c",
+        ):
             refusal = self.run_program(*command.split())
             self.assertIn(f"read-only replica of {self.path('G')} (PERMISSION)", refusal.err, command)
-        for command in "gc R --keep 1", "recover R", "upgrade R", f"load R {people} --dry-run", "optimize R --if-edits 1":
+        for command in (
+            "gc R --keep 1",
+            "recover R",
+            "upgrade R",
+            f"load R {people} --dry-run",
+            "optimize R --if-edits 1",
+        ):
             self.done(*command.split())
         self.assertEqual(self.log("R"), self.log("G"))
 
@@ -109,7 +144,12 @@ class Commands(ReplicaTest):
         self.done("backup", "R", "copy")
         self.assertIn("now writable", self.done("remote", "R", "--detach").out)
         for graph in "R", "copy":
-            self.done("schema", "apply", graph, self.write("next.json", json.dumps(dropped).replace('"n"', '"m": "string?", "n"')))
+            self.done(
+                "schema",
+                "apply",
+                graph,
+                self.write("next.json", json.dumps(dropped).replace('"n"', '"m": "string?", "n"')),
+            )
             self.done("branch", "create", graph, "next")
             self.done("load", graph, "P=" + self.write("more.csv", "id\n600\n601\n"))
             self.done("query", graph, "CREATE (:P {id: 700})", "--branch", "next")
@@ -197,6 +237,22 @@ class Commands(ReplicaTest):
         self.done("remote", "archive", "--expiry", "origin")
         self.pull("archive")
         self.assertEqual(self.holders("archive", SECRET), [])
+
+    def test_a_large_schema_and_commits_that_share_a_generation(self) -> None:
+        self.clone()
+        self.done("query", "G", "CREATE " + ", ".join(f"(:L{label} {{v: {label}}})" for label in range(300)))
+        writers = []
+        for label in range(4):
+            with open(self.path(self.write(f"{label}.cypher", f"CREATE (:L{label} {{v: 1}});\n" * 280))) as script:
+                writers.append(self.start("shell", "G", stdin=script))
+        self.assertEqual([self.finish(writer).code for writer in writers], [0] * 4)
+        self.assertEqual(self.pull()["commits"], 1121)  # more than one response has
+        self.done("clone", "G", "shallow", "--replica", "--depth", "1")
+        self.assertEqual(self.log("R", "-n", "2000"), self.log("G", "-n", "2000"))
+        nodes = "MATCH (n) RETURN elementId(n) AS id, labels(n), n.v ORDER BY id"
+        for replica in "R", "shallow":
+            self.assertEqual(self.done("query", replica, nodes).out, self.done("query", "G", nodes).out)
+            self.clean(replica)
 
     def test_a_follower_keeps_up_until_it_is_interrupted(self) -> None:
         self.clone()

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Random histories run on an origin. After each pull, its replicas have its rows, row ids, schema, notes and commits.
 
-One replica receives files from the directory. The others ask a host: one with a limited token, so it receives rows, and one
-with either token in turn. A fourth follows the first.
+One replica receives files from the directory. The others ask a host: one with a limited token, so it receives
+rows, and one with either token in turn. A fourth follows the first.
 """
 
 import os
@@ -13,8 +13,8 @@ from replica.replicas import LIMITED, READER, SCHEMA, ReplicaTest
 from support.program import main, seed_of_run
 
 IS_LONG = bool(os.environ.get("SLUICE_LONG"))
-HISTORIES, ROUNDS = (12, 25) if IS_LONG else (1, 7)
-REFUSALS = {3, 4, 5}  # conflicts, violations, and commits that have expired
+HISTORIES, ROUNDS = (12, 25) if IS_LONG else (2, 7)
+FAULTS = ("(CORRUPT)", "(INTERNAL)", "(IO)")  # any other error is a refusal, as of a commit that has expired
 
 
 class History:
@@ -32,7 +32,7 @@ class History:
 
     def run(self, *words: str, env: dict[str, str] | None = None) -> None:
         result = self.test.run_program(*words, env=env)
-        self.test.assertTrue(result.code in {0, 2, *REFUSALS}, (words, result.err))
+        self.test.assertFalse(result.code < 0 or any(fault in result.err for fault in FAULTS), (words, result.err))
         print(result.code, *words)
 
     def query(self, text: str, env: dict[str, str] | None = None) -> None:
@@ -51,18 +51,24 @@ class History:
 
     def write_sync(self) -> None:
         keys = self.dice.sample(range(400), 300)
-        file = self.test.write("Tag.csv", "id,text\n" + "".join(f"{key},t{key % self.dice.randint(2, 9)}\n" for key in keys))
+        file = self.test.write(
+            "Tag.csv", "id,text\n" + "".join(f"{key},t{key % self.dice.randint(2, 9)}\n" for key in keys)
+        )
         self.run("import", "G", file, "--mode", "sync", "--no-strict", *self.on)
 
     def write_small(self) -> None:
         statements = []
         for _ in range(self.dice.choice((2, 45))):  # enough for both graphs to compact
             key = self.dice.randrange(3000)
-            statements.append(self.dice.choice((
-                f"MERGE (p:P {{id: {key}}}) ON CREATE SET p.name = 'new' ON MATCH SET p.name = 's{self.number()}';",
-                f"MATCH (p:P {{id: {key}}}) DETACH DELETE p;",
-                f"MATCH (p:P {{id: {key}}}) CREATE (p)-[:K {{w: {key}}}]->(p);",
-            )))
+            statements.append(
+                self.dice.choice(
+                    (
+                        f"MERGE (p:P {{id: {key}}}) ON CREATE SET p.name = 'new' ON MATCH SET p.name = 's{self.number()}';",
+                        f"MATCH (p:P {{id: {key}}}) DETACH DELETE p;",
+                        f"MATCH (p:P {{id: {key}}}) CREATE (p)-[:K {{w: {key}}}]->(p);",
+                    )
+                )
+            )
         with open(self.test.path(self.test.write("script", "\n".join(statements)))) as script:
             self.test.done("shell", "G", *self.on, stdin=script)
 
@@ -78,7 +84,9 @@ class History:
     def change_schema(self, change: Any) -> None:
         schema = self.test.done("schema", "show", "G", *self.on).document
         change(schema["nodes"], schema["nodes"]["P"]["properties"])
-        self.run("schema", "apply", "G", self.test.write("next.json", schema), "--allow-data-loss", "--no-strict", *self.on)
+        self.run(
+            "schema", "apply", "G", self.test.write("next.json", schema), "--allow-data-loss", "--no-strict", *self.on
+        )
 
     def write_property(self) -> None:
         def add_or_rename(_nodes: Any, properties: Any) -> None:
@@ -124,10 +132,9 @@ class History:
         self.run("gc", "G", "--keep", self.dice.choice(("1", "3")), *self.dice.choice(((), ("--drop-metadata",))))
 
     def write_merge(self) -> None:
-        if self.on:
-            return
         self.run("branch", "create", "G", "work")
-        for self.on in (("--branch", "work"), ("--branch", "work"), ())[: self.dice.randint(2, 3)]:
+        for branch in ("work", "work", "main")[: self.dice.randint(2, 3)]:
+            self.on = ("--branch", branch)
             self.dice.choice((self.write_upsert, self.write_small, self.write_drop, self.write_column))()
         self.on = ()
         self.run("merge", "G", "work", "--on-conflict", "theirs", "--no-strict")
@@ -137,7 +144,9 @@ class History:
         """Deals from a deck, so that even a short history has every kind of write."""
         for _ in range(self.dice.randint(2, 4)):
             if not self.deck:
-                self.deck = [getattr(self, name) for name in dir(self) if name.startswith("write_")] + [self.write_merge]
+                self.deck = [getattr(self, name) for name in dir(self) if name.startswith("write_")] + [
+                    self.write_merge
+                ]
                 self.dice.shuffle(self.deck)
             self.deck.pop()()
 

@@ -36,8 +36,10 @@ class Origins(ReplicaTest):
         self.check_equal("R", "G", "--branch", "side")
 
         first = self.log("G")[-1][0]
-        responses = [self.ok("GET", "commits", token="side-only", branch="side", **query).body
-                     for query in ({}, {"since": first}, {"depth": 100})]
+        responses = [
+            self.ok("GET", "commits", token="side-only", branch="side", **query).body
+            for query in ({}, {"since": first}, {"depth": 100})
+        ]
         for secret in DELETED, FOREIGN, DROPPED:
             self.assertEqual(self.holders("R", secret), [])
             self.assertFalse([body for body in responses if secret.encode() in body], secret)
@@ -48,7 +50,13 @@ class Origins(ReplicaTest):
         self.assertEqual(self.ask("GET", "files", token="side-only", names=name).outcome, (403, "PERMISSION"))
         self.assertEqual(self.ask("GET", "commits", token="side-only").outcome, (403, "PERMISSION"))
         self.assertIn((root / name).read_bytes(), self.ok("GET", "files", token="reader", names=name).body)
-        for path in "graph.json", "tables/64/fragments/../../../graph.json", "tables/64/lists/a", "tables/64/keys/", "/FORMAT":
+        for path in (
+            "graph.json",
+            "tables/64/fragments/../../../graph.json",
+            "tables/64/lists/a",
+            "tables/64/keys/",
+            "/FORMAT",
+        ):
             self.assertEqual(self.ask("GET", "files", token="reader", names=path).outcome, (400, "USAGE"), path)
 
     def test_no_token_is_stored_and_a_purge_reaches_a_replica_of_rows(self) -> None:
@@ -73,8 +81,13 @@ class Origins(ReplicaTest):
         page = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"], "docs/guides/replicas.md").read_text()
         (example,) = re.findall(r"```sh\n(.*?)```", page, re.S)
         path = os.path.dirname(self.program) + os.pathsep + os.environ["PATH"]
-        follower = subprocess.Popen(["sh", "-ec", example], cwd=self.folder, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                    env={**self.environment, **READER, "ORIGIN": self.serve_graph(), "PATH": path})
+        follower = subprocess.Popen(
+            ["sh", "-ec", example],
+            cwd=self.folder,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            env={**self.environment, **READER, "ORIGIN": self.serve_graph(), "PATH": path},
+        )
         self.addCleanup(follower.kill)
         assert follower.stdout and follower.stderr
         self.assertIn(b"cloned", follower.stdout.readline())
@@ -101,13 +114,22 @@ class Served(ReplicaTest):
         self.pull("G")
         self.assertEqual(self.count(), 301)
         record = json.dumps({"op": "insert", "node": "P", "set": {"id": 900, "name": "x"}})
-        for route, body in (("mutate", record), ("load?type=P&format=csv", "id,name\n900,x\n"), ("query", "CREATE (:Q)"),
-                            ("branch_create?name=b", None), ("checkpoint_create?name=c", None), ("optimize", None),
-                            ("parts_begin", None), ("revert?to=1", None)):
+        for route, body in (
+            ("mutate", record),
+            ("load?type=P&format=csv", "id,name\n900,x\n"),
+            ("query", "CREATE (:Q)"),
+            ("branch_create?name=b", None),
+            ("checkpoint_create?name=c", None),
+            ("optimize", None),
+            ("parts_begin", None),
+            ("revert?to=1", None),
+        ):
             reply = self.ask("POST", route, body)
             self.assertEqual(reply.outcome, (403, "PERMISSION"), (route, reply.body))
             self.assertIn(self.path("origin"), reply.body.decode(), route)
-        with neo4j.GraphDatabase.driver(f"bolt://127.0.0.1:{bolt}", auth=("G", "G-admin"), telemetry_disabled=True) as driver:
+        with neo4j.GraphDatabase.driver(
+            f"bolt://127.0.0.1:{bolt}", auth=("G", "G-admin"), telemetry_disabled=True
+        ) as driver:
             with self.assertRaisesRegex(neo4j.exceptions.ClientError, self.path("origin")):
                 driver.execute_query("CREATE (:Q)", database_="G")
         self.assertIsNone(self.ok("POST", "optimize?if_edits=1").document["commit"])

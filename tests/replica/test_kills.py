@@ -9,8 +9,13 @@ from replica.replicas import LIMITED, READER, ReplicaTest
 from support.program import main
 
 IS_LONG = bool(os.environ.get("SLUICE_LONG"))
-OWN = ("receive.after_download@1", "receive.after_place@1", "receive.after_segment@1", "receive.after_commit@2",
-       "receive.after_gc@1")
+OWN = (
+    "receive.after_download@1",
+    "receive.after_place@1",
+    "receive.after_segment@1",
+    "receive.after_commit@2",
+    "receive.after_gc@1",
+)
 OF_THE_PROTOCOL = ("prepare.after_plan@1", "publish.after_mark@2", "gc.after_boundary@1")
 ROWS = ("--columns", "_row_id,id,name,n", "--json")
 

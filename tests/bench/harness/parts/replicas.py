@@ -29,30 +29,52 @@ def bars_of(sizes: Any) -> Iterator[Any]:
     yield bars.Bar("an idle pull: requests", "", (*small, "idle", "requests"), None, 1)
     yield bars.Bar("an idle pull: bytes", "", (*small, "idle", "bytes"), None, 2000)
     yield bars.Bar("pulling ten rows: bytes", "", (*large, "ten rows", "bytes"), None, 32000)
-    yield bars.Bar("pulling ten rows at ten times the size", small[1], (*large, "ten rows", "cpu"), (*small, "ten rows", "cpu"), 1.5)
+    yield bars.Bar(
+        "pulling ten rows at ten times the size",
+        small[1],
+        (*large, "ten rows", "cpu"),
+        (*small, "ten rows", "cpu"),
+        1.5,
+    )
     yield bars.Bar("pulling a load: bytes", "its files", (*small, "load", "bytes"), (*small, "load", "files"), 1.1)
     yield bars.Bar("clone --depth 1", "backup", (*small, "clone", "cpu"), (*small, "backup", "cpu"), 1.5)
-    yield bars.Bar(f"a follower beside {RATE} commits a second", "", (*small, "follower", "longest lag"), None, 1, unit=" s")
+    yield bars.Bar(
+        f"a follower beside {RATE} commits a second", "", (*small, "follower", "longest lag"), None, 1, unit=" s"
+    )
 
 
 def keep_pull(bench: Any, case: str, subject: str, number: int) -> None:
     ran = bench.run(bench.program, "pull", REPLICA, "--json")
     report = json.loads(ran.output)
-    for name, unit, value in ("cpu", "s", ran.cpu), ("bytes", "B", report["bytes"]), ("requests", "", report["requests"]):
+    for name, unit, value in (
+        ("cpu", "s", ran.cpu),
+        ("bytes", "B", report["bytes"]),
+        ("requests", "", report["requests"]),
+    ):
         bench.results.add(PART, case, subject, name, unit, number, value)
 
 
 def keep_copies(bench: Any, case: str, number: int) -> None:
     for subject, words in ("backup", ()), ("clone", ("--replica", "--depth", "1")):
         bench.remove(COPY)
-        bench.results.add(PART, case, subject, "cpu", "s", number, bench.run(bench.program, subject, ORIGIN, COPY, *words).cpu)
+        bench.results.add(
+            PART, case, subject, "cpu", "s", number, bench.run(bench.program, subject, ORIGIN, COPY, *words).cpu
+        )
 
 
 def keep_lag(bench: Any, case: str) -> None:
     """The lag is the age of the oldest commit that a pull brings, when that pull ends."""
-    with (subprocess.Popen([bench.program, "pull", bench.path(REPLICA), "--follow", "--json"], stdout=subprocess.PIPE) as follower,
-          subprocess.Popen([bench.program, "shell", bench.path(ORIGIN)], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
-                           stderr=subprocess.DEVNULL, bufsize=0) as writer):
+    following = [bench.program, "pull", bench.path(REPLICA), "--follow", "--json"]
+    with (
+        subprocess.Popen(following, stdout=subprocess.PIPE) as follower,
+        subprocess.Popen(
+            [bench.program, "shell", bench.path(ORIGIN)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            bufsize=0,
+        ) as writer,
+    ):
         assert follower.stdout and writer.stdin
         follower.stdout.readline()
         os.set_blocking(follower.stdout.fileno(), False)
