@@ -94,7 +94,8 @@ static sluice_status create_graph(receive_job *job, pf_volume **volume, sluice_e
     PF_GOTO(status, done, st_graph_init_clone(*volume, schema, &root, err));
     status = co_graph_open_on(*volume, PF_WRITE, &ad_registry, &job->graph, err);
     *volume = NULL;
-    PF_GOTO(status, done, status);
+    if (status != SLUICE_OK)
+        goto done;
     remote.graph = job->report->origin.graph;
     PF_GOTO(status, done, st_remote_store(job->graph, &remote, err));
     job->report->commits = is_root;

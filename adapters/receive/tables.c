@@ -88,7 +88,8 @@ static sluice_status merge_blocks(table_plan *plan, sluice_error *err)
         if (status == SLUICE_OK)
             status = append_item(&plan->merged, &item, err);
         st_item_free(&item);
-        PF_GOTO(status, done, status);
+        if (status != SLUICE_OK)
+            goto done;
     }
     status = receive_show_progress(plan->commit->job, err);
 done:

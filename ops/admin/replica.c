@@ -117,7 +117,8 @@ static sluice_status run_clone(op_call *call, sluice_error *err)
     status = co_clone(volume, &origin.remote, op_number(call, "depth"), &transport, &report, err);
     if (status != SLUICE_OK && err) /* the commits go with the draft */
         err->committed = err->acknowledged = SLUICE_FALSE;
-    PF_GOTO(status, done, status);
+    if (status != SLUICE_OK)
+        goto done;
     build_indexes(call, pf_draft_path(draft), NULL);
     PF_GOTO(status, done, PF_FAILPOINT(CLONE_BEFORE_PUBLISH, err));
     PF_GOTO(status, done, pf_draft_publish(draft, err));

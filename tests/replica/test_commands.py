@@ -205,15 +205,16 @@ class Commands(ReplicaTest):
     def test_gc_on_either_side_only_repeats_a_round(self) -> None:
         self.clone()
         for number, (failpoint, graph) in enumerate((("receive.after_place", "R"), ("receive.after_download", "G"))):
-            self.done("load", "G", self.people(range(1000 + 3000 * number, 4000 + 3000 * number)))
-            pull = self.start("pull", "R", env={"SLUICE_FAILPOINT": failpoint + "=stop@1"})
+            self.done("load", "G", self.people(range(1000 + 90000 * number, 91000 + 90000 * number)))
+            pull = self.start("pull", "R", "--json", env={"SLUICE_FAILPOINT": failpoint + "=stop@1"})
             stopped = self.stopped_process(pull)
             for words in (("optimize", "G"),) * (graph == "G") + (("gc", graph, "--keep", "1"),):
                 self.done(*words)
             os.kill(stopped, signal.SIGCONT)
             result = self.finish(pull)
             self.assertEqual(result.code, 0, result.err)
-            self.check_equal()
+            self.assertGreater(json.loads(result.out)["requests"], 2)
+            self.assertEqual(self.log("R", "-n", "1"), self.log("G", "-n", "1"))
             self.clean("R")
 
     def test_a_purge_erases_the_replicas_data_too(self) -> None:

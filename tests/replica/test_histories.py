@@ -63,7 +63,7 @@ class History:
             statements.append(
                 self.dice.choice(
                     (
-                        f"MERGE (p:P {{id: {key}}}) ON CREATE SET p.name = 'new' ON MATCH SET p.name = 's{self.number()}';",
+                        f"MERGE (p:P {{id: {key}}}) SET p.name = 's{self.number()}';",
                         f"MATCH (p:P {{id: {key}}}) DETACH DELETE p;",
                         f"MATCH (p:P {{id: {key}}}) CREATE (p)-[:K {{w: {key}}}]->(p);",
                     )
