@@ -202,20 +202,29 @@ class Commands(ReplicaTest):
         self.pull()
         self.check_equal()
 
-    def test_gc_on_either_side_only_repeats_a_round(self) -> None:
+    def check_repeated_round(self, failpoint: str, *meanwhile: str) -> None:
+        """The second load's files are opened only after the first one's have arrived."""
         self.clone()
-        for number, (failpoint, graph) in enumerate((("receive.after_place", "R"), ("receive.after_download", "G"))):
-            self.done("load", "G", self.people(range(1000 + 90000 * number, 91000 + 90000 * number)))
-            pull = self.start("pull", "R", "--json", env={"SLUICE_FAILPOINT": failpoint + "=stop@1"})
-            stopped = self.stopped_process(pull)
-            for words in (("optimize", "G"),) * (graph == "G") + (("gc", graph, "--keep", "1"),):
-                self.done(*words)
-            os.kill(stopped, signal.SIGCONT)
-            result = self.finish(pull)
-            self.assertEqual(result.code, 0, result.err)
-            self.assertGreater(json.loads(result.out)["requests"], 2)
-            self.assertEqual(self.log("R", "-n", "1"), self.log("G", "-n", "1"))
-            self.clean("R")
+        self.done("load", "G", self.people(range(1000, 90000)))
+        self.done("load", "G", self.people(range(90000, 93000)))
+        pull = self.start("pull", "R", "--json", env={"SLUICE_FAILPOINT": failpoint + "=stop@1"})
+        stopped = self.stopped_process(pull)
+        for command in meanwhile:
+            self.done(*command.split())
+        os.kill(stopped, signal.SIGCONT)
+        result = self.finish(pull)
+        self.assertEqual(result.code, 0, result.err)
+        self.assertGreater(result.document["requests"], 2)
+        self.assertEqual(self.log("R", "-n", "1"), self.log("G", "-n", "1"))
+        self.clean("R")
+
+    def test_gc_of_the_replica_only_repeats_a_round(self) -> None:
+        self.check_repeated_round("receive.after_place", "gc R")
+
+    def test_gc_of_the_origin_only_repeats_a_round(self) -> None:
+        self.check_repeated_round(
+            "receive.after_download", "query G MATCH(p:P)DELETE(p)", "optimize G", "gc G --keep 1"
+        )
 
     def test_a_purge_erases_the_replicas_data_too(self) -> None:
         self.insert(1000, SECRET)

@@ -155,7 +155,7 @@ class Described(ApiTest):
         self.components = closed(document["components"])
         self.routes = {route["operationId"]: (verb.upper(), path, route)
                        for path, verbs in document["paths"].items() for verb, route in verbs.items()}
-        self.unseen = set(self.routes) - {"copy"}  # which returns bytes
+        self.unseen = set(self.routes) - {"copy", "commits", "files"}  # which return bytes
         for request in REQUESTS:
             with self.subTest(request[:2]):
                 self.check(*request)

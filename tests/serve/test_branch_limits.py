@@ -24,6 +24,7 @@ VALID = {
     ),
     **dict.fromkeys(("load", "import", "infer"), ({**OWN, "type": "P"}, "id\n")),
     **dict.fromkeys(("schema_plan", "schema_apply"), (OWN, SCHEMA_TEXT)),
+    "commits": (OWN, None),
     "parts_begin": (OWN, None),
     "parts_stage": ({**LOAD, "type": "P"}, "id\n"),
     "parts_commit": ({**LOAD, "op_id": "o"}, None),
@@ -52,7 +53,10 @@ VALID = {
     **dict.fromkeys(("branch_list", "checkpoint_list", "jobs"), ({}, None)),
     "cancel": ({"job": "0190a000-0000-7000-8000-000000000001"}, None),
 }
-WHOLE = {**dict.fromkeys(("status", "verify", "copy"), "read"), **dict.fromkeys(("gc", "recover", "upgrade"), "write")}
+WHOLE = {
+    **dict.fromkeys(("status", "verify", "copy", "files"), "read"),
+    **dict.fromkeys(("gc", "recover", "upgrade"), "write"),
+}
 # By route and parameter, or by parameter. "route": read or write, as the route's role is.
 USES = {
     "branch": "route",

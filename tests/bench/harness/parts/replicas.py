@@ -8,6 +8,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Iterator
+from datetime import datetime
 from typing import Any
 
 from harness import bars
@@ -79,20 +80,24 @@ def keep_lag(bench: Any, case: str) -> None:
         follower.stdout.readline()
         os.set_blocking(follower.stdout.fileno(), False)
         began, total = time.monotonic(), max(int(5 * bench.sizes.seconds * RATE), 2)
-        sent: list[float] = []
-        lags, received, unread = [], 0, b""
+        pulls: list[tuple[int, float]] = []  # the number of its first commit, and its end
+        sent, received, unread = 0, 0, b""
         while received < total and follower.poll() is None and writer.poll() is None:
-            if len(sent) < total and time.monotonic() >= began + len(sent) / RATE:
-                sent.append(time.monotonic())
-                writer.stdin.write(f"MATCH (n:N {{id: {len(sent) % 20}}}) SET n.age = n.age + 1;\n".encode())
+            if sent < total and time.monotonic() >= began + sent / RATE:
+                sent += 1
+                writer.stdin.write(f"MATCH (n:N {{id: {sent % 20}}}) SET n.age = n.age + 1;\n".encode())
             *lines, unread = (unread + (follower.stdout.read() or b"")).split(b"\n")
-            for commits in (json.loads(line)["commits"] for line in lines):
-                lags.append(time.monotonic() - sent[received])
-                received += commits
+            for line in lines:
+                pulls.append((received, time.time()))
+                received += json.loads(line)["commits"]
             time.sleep(0.001)
         follower.send_signal(signal.SIGINT)
+    log = bench.run(bench.program, "log", ORIGIN, "-n", str(total), "--json").output.splitlines()
+    times = [datetime.fromisoformat(json.loads(line)["time"]).timestamp() for line in reversed(log)]
+    lags = [ended - times[first] for first, ended in pulls]
     for name, value in ("longest lag", max(lags)), ("median lag", statistics.median(lags)):
         bench.results.add(PART, case, "follower", name, "s", 0, value)
+    bench.results.add(PART, case, "follower", "the origin's commits", "1/s", 0, (total - 1) / (times[-1] - times[0]))
 
 
 def run(bench: Any) -> None:
