@@ -36,7 +36,7 @@
 #include "adapters/common/commit.h"
 #include "adapters/maintain/erased_keys.h"
 #include "adapters/registry.h"
-#include "coord/commit/append.h"
+#include "coord/commit/durable.h"
 #include "coord/files/lease.h"
 #include "coord/pool/job.h"
 #include "coord/recovery/recovery.h"

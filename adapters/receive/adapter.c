@@ -15,7 +15,7 @@
 #include "adapters/common/commit.h"
 #include "adapters/receive/receive_job.h"
 #include "adapters/registry.h"
-#include "coord/commit/append.h"
+#include "coord/commit/durable.h"
 #include "coord/stages/validate.h"
 #include "platform/array.h"
 #include "platform/check.h"

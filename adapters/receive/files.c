@@ -209,7 +209,7 @@ static sluice_status refuse_file(void *context, const char *path, const char *ty
     if (has_arrived)
         PF_TRY(pf_remove_if_there(st_graph_volume(files->job->graph), path, err));
     pf_fail(err, SLUICE_CORRUPT, "a file of a received commit is damaged: %s: %s", path, problem);
-    pf_hint(err, has_arrived ? "run `sluice verify` on the origin" : "run `sluice gc GRAPH`, and pull again");
+    pf_hint(err, has_arrived ? "verify the origin, and repair it" : "run `sluice gc GRAPH`, and pull again");
     return SLUICE_CORRUPT;
 }
 

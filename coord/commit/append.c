@@ -16,7 +16,6 @@
 #include "coord/commit/append.h"
 #include "coord/base/epoch.h"
 #include "coord/base/request.h"
-#include "coord/commit/durable.h"
 #include "locks/held.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
@@ -86,22 +85,6 @@ sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err)
     opening_context context = {graph, log, NULL};
     PF_TRY(co_upgrade_log(graph, log, err));
     return st_log_rotate(log, &(st_opening_source){.context = &context, .encode = encode_healed}, err);
-}
-
-sluice_status co_start_segment(st_graph *graph, uint64_t incarnation, uint64_t *ret_last, sluice_error *err)
-{
-    st_log *log = NULL;
-    lk_lockfile *locks = NULL;
-    sluice_status status;
-    PF_TRY(st_graph_log(graph, incarnation, &log, err));
-    PF_TRY(co_branch_locks(graph, incarnation, &locks, err));
-    PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
-    PF_GOTO(status, done, co_make_reliable(graph, log, err));
-    *ret_last = st_log_end(log).number;
-    status = co_rotate_log(graph, log, err);
-done:
-    lk_lockfile_close(locks);
-    return status;
 }
 
 sluice_status co_drop_segments(st_graph *graph, st_log *log, uint64_t horizon, const uint64_t *spared, size_t count,

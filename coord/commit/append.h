@@ -55,9 +55,7 @@ sluice_status co_make_reliable(st_graph *graph, st_log *log, sluice_error *err);
 sluice_status co_upgrade_log(st_graph *graph, st_log *log, sluice_error *err);
 /* After co_make_reliable: continues the log in a new segment. */
 sluice_status co_rotate_log(st_graph *graph, st_log *log, sluice_error *err);
-/* Takes the branch's publish lock for that. *ret_last is the last generation before the new segment. */
-sluice_status co_start_segment(st_graph *graph, uint64_t incarnation, uint64_t *ret_last, sluice_error *err);
-/* st_log_drop, under the conditions of co_rotate_log. */
+/* st_log_drop, under the same conditions. */
 sluice_status co_drop_segments(st_graph *graph, st_log *log, uint64_t horizon, const uint64_t *spared, size_t count,
                                sluice_error *err);
 

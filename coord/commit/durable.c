@@ -1,5 +1,6 @@
 /* Makes the tail of a log durable (coord/commit/durable.h). */
 #include "coord/commit/durable.h"
+#include "coord/base/request.h"
 #include "coord/commit/append.h"
 #include <stdio.h>
 
@@ -37,4 +38,20 @@ sluice_status co_log_rely(st_graph *graph, st_log *log, lk_lockfile *locks, uint
     if (generation > st_log_end(log).acknowledged)
         return pf_fail(err, SLUICE_READ_SET_CHANGED, "a commit that this operation read was lost in a failed flush");
     return SLUICE_OK;
+}
+
+sluice_status co_start_segment(st_graph *graph, uint64_t incarnation, uint64_t *ret_last, sluice_error *err)
+{
+    st_log *log = NULL;
+    lk_lockfile *locks = NULL;
+    sluice_status status;
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
+    PF_TRY(co_branch_locks(graph, incarnation, &locks, err));
+    PF_GOTO(status, done, lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, pf_deadline_in_ms(CO_WAIT_MS), err));
+    PF_GOTO(status, done, co_make_reliable(graph, log, err));
+    *ret_last = st_log_end(log).number;
+    status = co_rotate_log(graph, log, err);
+done:
+    lk_lockfile_close(locks);
+    return status;
 }

@@ -79,12 +79,12 @@ static sluice_status read_clone_request(const op_call *call, st_remote *remote, 
         return pf_fail(err, SLUICE_USAGE, "clone needs a source");
     if (!op_given(call, "replica")) {
         pf_fail(err, SLUICE_USAGE, "a clone can only be a read-only replica");
-        pf_hint(err, "add --replica; for a writable copy, use `sluice backup SOURCE DIR`");
+        pf_hint(err, "add --replica; for a writable copy, use the command `backup`");
         return SLUICE_USAGE;
     }
     if (pf_is_s3_url(call->path)) {
         pf_fail(err, SLUICE_USAGE, "a replica needs a local directory");
-        pf_hint(err, "`sluice backup SOURCE s3://BUCKET/PREFIX --follow` keeps a copy on an object store");
+        pf_hint(err, "the command `backup --follow` keeps a copy on an object store");
         return SLUICE_USAGE;
     }
     if (strlen(branch) >= sizeof remote->branch || !st_branch_name_is_valid(branch, strlen(branch)))
@@ -93,7 +93,7 @@ static sluice_status read_clone_request(const op_call *call, st_remote *remote, 
     if (pf_path_exists(call->path)) {
         pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the replica's directory already exists", "%s already exists",
                         call->path);
-        pf_hint(err, "name a new directory; `sluice pull GRAPH` updates a replica");
+        pf_hint(err, "name a new directory; the command `pull` updates a replica");
         return SLUICE_ALREADY_EXISTS;
     }
     (void)snprintf(remote->branch, sizeof remote->branch, "%s", branch);

@@ -49,7 +49,7 @@ sluice_status st_remote_read(st_graph *graph, st_remote *ret_remote, sluice_erro
     if (found)
         return SLUICE_OK;
     pf_fail(err, SLUICE_USAGE, "the graph is not a replica, so it has no origin");
-    pf_hint(err, "`sluice clone SOURCE DIR --replica` makes one");
+    pf_hint(err, "the command `clone --replica` makes one");
     return SLUICE_USAGE;
 }
 

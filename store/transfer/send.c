@@ -184,7 +184,7 @@ static sluice_status find_since(history *branch, const st_sent_head *head, place
     pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
                 "the origin's branch does not have the replica's last commit: it is another graph or branch, or was "
                 "restored to an earlier state");
-    pf_hint(err, "clone it again into a new directory; `sluice remote GRAPH --detach` makes this replica writable");
+    pf_hint(err, "clone it again into a new directory; the command `remote --detach` makes this replica writable");
     return SLUICE_NOT_FOUND;
 }
 
@@ -270,7 +270,7 @@ static sluice_status blame_gc(sluice_status status, sluice_error *err)
         return status;
     pf_error_clear(err);
     pf_fail(err, SLUICE_READ_SET_CHANGED, "the origin no longer has a commit or file that it was about to send");
-    pf_hint(err, "its gc has removed it, so retry; if this persists, run `sluice verify` on the origin");
+    pf_hint(err, "its gc has removed it, so retry; if this persists, verify the origin");
     return SLUICE_READ_SET_CHANGED;
 }
 

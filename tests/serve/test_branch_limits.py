@@ -74,6 +74,7 @@ USES = {
 # They name no other branch, or test_flags_and_indirect_names covers them.
 HARMLESS = {"if_head", "message", "create_branch", "merge.delete_source", "merge.on_conflict", "query.transaction"}
 HARMLESS |= {"gc.keep", "undo.on_conflict"}
+HARMLESS |= {"commits.since", "commits.depth", "files.names"}  # tests/replica/test_hosted.py covers them
 HARMLESS |= {"parts_begin.op_id", "parts_begin.parts", "scan.split"}  # test_hosted_parts.py covers the last
 SUSPECT = re.compile(r"branch|commit|checkpoint|\bplace|generation|cursor|transaction|snapshot")
 
