@@ -28,14 +28,15 @@ static sluice_status read_head(receive_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A pull that died may have left its last commit unacknowledged. Even an idle pull reports that commit, and gc counts from it. */
+/* An earlier pull may have left its last commit unacknowledged, or the log suspect. Even an idle pull reports that commit, and
+ * runs gc from it. */
 static sluice_status settle_head(st_graph *graph, sluice_error *err)
 {
     st_log *log = NULL;
     lk_lockfile *locks = NULL;
     PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
     PF_TRY(st_log_refresh(log, err));
-    if (st_log_end(log).acknowledged >= st_log_end(log).number)
+    if (st_log_end(log).acknowledged >= st_log_end(log).number && st_log_check_suspect(log, NULL) == SLUICE_OK)
         return SLUICE_OK;
     PF_TRY(co_branch_locks(graph, ST_MAIN_INCARNATION, &locks, err));
     const sluice_status status = co_log_settle(graph, log, locks, pf_deadline_in_ms(CO_WAIT_MS), err);
