@@ -8,6 +8,7 @@
 #include "platform/array.h"
 #include "platform/process/watch.h"
 #include "platform/volume/allowance.h"
+#include "store/graph/remote.h"
 #include "store/labels/source.h"
 
 #define COMMON_FIELDS                                                                                                  \
@@ -110,6 +111,13 @@ static sluice_status read_compression(const op_call *call, st_compression *ret_c
     return SLUICE_OK;
 }
 
+static bool has_thresholds(const op_call *call)
+{
+    if (call->op->fields == index_fields || op_given(call, "purge"))
+        return false;
+    return op_given(call, "if-fragments") || op_given(call, "if-edits") || op_given(call, "if-dead");
+}
+
 static sluice_status maintain_types(op_call *call, sluice_error *err)
 {
     co_maintain_options options = {.kind = call->op->fields == index_fields ? CO_INDEX : CO_OPTIMIZE,
@@ -130,6 +138,13 @@ static sluice_status maintain_types(op_call *call, sluice_error *err)
     co_maintain_result result = {0};
     st_reach clean = {0};
     sluice_status status;
+    bool is_replica = false;
+    if (has_thresholds(call)) {
+        PF_TRY(op_open(call, PF_READ, err));
+        PF_TRY(st_graph_is_replica(call->graph, &is_replica, err));
+    }
+    if (is_replica) /* it receives what its origin optimizes, so nothing is ever due, and a host's schedule does not fail */
+        return report_tables(call, &result, &clean, err);
     if (options.kind == CO_OPTIMIZE) {
         PF_TRY(read_compression(call, &options.compression, err));
         options.keeps_compression = op_arg(call, "compress")->denied;

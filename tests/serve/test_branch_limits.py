@@ -24,6 +24,7 @@ VALID = {
     ),
     **dict.fromkeys(("load", "import", "infer"), ({**OWN, "type": "P"}, "id\n")),
     **dict.fromkeys(("schema_plan", "schema_apply"), (OWN, SCHEMA_TEXT)),
+    "commits": (OWN, None),
     "parts_begin": (OWN, None),
     "parts_stage": ({**LOAD, "type": "P"}, "id\n"),
     "parts_commit": ({**LOAD, "op_id": "o"}, None),
@@ -53,7 +54,10 @@ VALID = {
     **dict.fromkeys(("branch_list", "checkpoint_list", "jobs"), ({}, None)),
     "cancel": ({"job": "0190a000-0000-7000-8000-000000000001"}, None),
 }
-WHOLE = {**dict.fromkeys(("status", "verify", "copy"), "read"), **dict.fromkeys(("gc", "recover", "upgrade"), "write")}
+WHOLE = {
+    **dict.fromkeys(("status", "verify", "copy", "files"), "read"),
+    **dict.fromkeys(("gc", "recover", "upgrade"), "write"),
+}
 # By route and parameter, or by parameter. "route": read or write, as the route's role is.
 USES = {
     "branch": "route",
@@ -71,6 +75,7 @@ USES = {
 # They name no other branch, or test_flags_and_indirect_names covers them.
 HARMLESS = {"if_head", "message", "create_branch", "merge.delete_source", "merge.on_conflict", "query.transaction"}
 HARMLESS |= {"gc.keep", "undo.on_conflict"}
+HARMLESS |= {"commits.since", "commits.depth", "files.names"}  # tests/replica/test_hosted.py covers them
 HARMLESS |= {"parts_begin.op_id", "parts_begin.parts", "scan.split"}  # test_hosted_parts.py covers the last
 SUSPECT = re.compile(r"branch|commit|checkpoint|\bplace|generation|cursor|transaction|snapshot")
 
