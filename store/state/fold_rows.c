@@ -3,6 +3,9 @@
  * into one fragment with _row_id and _commit columns, so every row keeps its identity. That fragment takes the place of
  * the group's last one in the list. It has the table's compression, and adjacency if any of its sources had that.
  *
+ * Its endpoints are coded by the key directory of the last coded source, which has the keys of all older edges that were live when it
+ * was made. So a fold adds no directory to a table, and a purge need not know of it.
+ *
  * Memory holds one batch of new rows, one of each compressed source, the endpoints' hashes for adjacency, and the entries
  * of the runs, which spill. The work is a table of steps, so that it can be done in slices (folding.h).
  *
@@ -22,6 +25,7 @@
 #include "store/fragment/key.h"
 #include "store/fragment/row_block.h"
 #include "store/fragment/sorter.h"
+#include "store/fragment/stored_coder.h"
 #include "store/state/damage.h"
 #include "store/state/fold.h"
 #include "store/state/footprint.h"
@@ -74,6 +78,8 @@ typedef struct group_writer {
     bool has_adjacency;
     bool has_adjacency_runs; /* adjacency replaces the endpoint runs */
     uint64_t *end_hashes[2]; /* for adjacency: of `from` and `to`, by position */
+    st_codings codings;      /* of each endpoint, that of the last coded source */
+    st_stored_coder *coders[2];
     uint64_t rows, written, pending;
     uint64_t id_ranges;    /* of consecutive row ids, at most */
     uint64_t low, high;    /* row ids so far */
@@ -180,6 +186,9 @@ static sluice_status collect_source(void *context, st_item *item, sluice_error *
     mover->out.has_adjacency |= item->add.index.present;
     for (uint32_t i = 0; i < item->add.run_count; i++)
         mover->out.has_adjacency_runs |= st_run_is_adjacency(&item->add.runs[i].info, NULL);
+    for (uint32_t end = 0; end < 2 && st_item_live_rows(item) > 0; end++)
+        if (item->add.codings.ends[end].directory.name[0])
+            mover->out.codings.ends[end] = item->add.codings.ends[end];
     mover->out.rows += st_item_live_rows(item);
     const bool has_gaps = item->high - item->low != item->add.fragment.rows - 1;
     mover->out.id_ranges += has_gaps ? st_item_live_rows(item) : 1 + item->dead_count;
@@ -298,6 +307,22 @@ static bool should_list_row_ids(const st_row_mover *mover)
     return row_bytes <= keys * sizeof(uint64_t);
 }
 
+/* A few rows stay text, so that they do not keep a large directory in the table. */
+static sluice_status code_endpoints(st_row_mover *mover, st_compression compression, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    if (compression == ST_COMPRESSION_OFF || !st_compression_packs(ST_COMPRESSION_EAGER, out->rows, 0))
+        return SLUICE_OK;
+    for (uint32_t end = 0; end < 2; end++) {
+        const st_directory_ref *directory = &out->codings.ends[end].directory;
+        if (!directory->name[0])
+            continue;
+        PF_TRY(st_stored_coder_open(mover->volume, mover->list->table, directory, &out->coders[end], err));
+        st_fragment_code_endpoint(out->writer, end, st_stored_coder_get(out->coders[end]));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status create_files(st_row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
@@ -328,7 +353,7 @@ static sluice_status create_files(st_row_mover *mover, sluice_error *err)
                               &out->writer, err));
     if (lists_ids)
         st_fragment_list_row_ids(out->writer, mover->layout_count);
-    return SLUICE_OK;
+    return code_endpoints(mover, compression, err);
 }
 
 static bool feeds_adjacency(const group_writer *out, const st_run_ref *run)
@@ -481,6 +506,7 @@ static sluice_status finish_fragment(st_row_mover *mover, sluice_error *err)
     if (!mover->packs) {
         PF_ALWAYS(out->written == out->rows);
         PF_TRY(st_layout_describe(mover->schema, mover->type, writer, err));
+        out->add->codings = st_fragment_writer_codings(writer);
         out->writer = NULL;
         PF_TRY(st_fragment_finish(writer, &out->add->fragment, err));
     }
@@ -636,6 +662,8 @@ static void close_group(st_row_mover *mover)
     for (uint32_t i = 0; out->builders && i < mover->layout_count + 2; i++)
         st_column_builder_free(out->builders[i]);
     st_fragment_abandon(out->writer);
+    st_stored_coder_close(out->coders[0]);
+    st_stored_coder_close(out->coders[1]);
     st_sorter_close(out->sorter);
     PF_ARRAY_FREE(&out->sources);
     free(out->end_hashes[0]);

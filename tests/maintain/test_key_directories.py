@@ -166,6 +166,48 @@ class Optimize(CodedGraph):
                 self.clean()
 
 
+class RepeatedLoads(CodedGraph):
+    def measure_edges(self) -> tuple[int, int]:
+        [branch] = self.done("status", "G", "--json").document["branches"]
+        [edges] = [table for table in branch["types"] if table["type"] == "K"]
+        return edges["fragments"], edges["bytes"]
+
+    def load_repeatedly(self, new_nodes: int, loads: int) -> None:
+        self.environment.update(FORCED)
+        self.load("P=" + self.write_nodes(3000))
+        for _ in range(loads):
+            nodes = ["P=" + self.write_nodes(new_nodes)] if new_nodes else []
+            self.load(*nodes, "K=" + self.write_edges(5000))
+
+    def test_compaction_keeps_endpoints_coded(self) -> None:
+        self.load_repeatedly(new_nodes=5, loads=12)
+        fragments, size = self.measure_edges()
+        self.assertLess(fragments, 8)
+        directories = self.collect()
+        self.assertLessEqual(len(directories), fragments)
+        self.assertLess(size - sum(file.stat().st_size for file in directories), 16 * self.edges)  # a key has 16 bytes
+        found = {row["n"]: (row["from"], row["to"]) for row in self.rows("K")}
+        for n in range(self.edges):
+            nodes = 3000 + 5 * (n // 5000 + 1)
+            self.assertEqual(found[n], (make_key(n % nodes), make_key(n * 7919 % nodes)))
+        self.clean()
+
+    def test_compaction_stores_a_newer_key_as_text(self) -> None:
+        self.load_repeatedly(new_nodes=0, loads=4)
+        for _ in range(8):
+            self.load("P=" + self.write_nodes(1), "K=" + self.write_edges(5000), "--on-error", "skip")
+        self.assertLess(self.measure_edges()[0], 8)
+        self.assertEqual(len(self.collect()), 1)
+        self.assertEqual({row["from"] for row in self.rows("K")}, set(map(make_key, range(self.nodes))))
+        self.clean()
+
+    def test_optimize_leaves_one_of_several_directories(self) -> None:
+        self.load_repeatedly(new_nodes=5, loads=4)
+        self.assertEqual(len(self.collect()), 4)
+        self.optimize()
+        self.assertEqual(len(self.collect()), 1)
+
+
 class Lifetime(CodedGraph):
     def test_status_counts_a_shared_directory_once(self) -> None:
         self.environment.update(FORCED)
