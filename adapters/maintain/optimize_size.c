@@ -54,9 +54,24 @@ static double estimate_growth(const st_table_list *list, const st_footprint *siz
     return stores_ids ? growth + ids : growth;
 }
 
+/* The bytes of the key directories that a group would no longer need, since one serves each endpoint. It is an upper bound. */
+static double count_spare_directory_bytes(const st_table_list *list, const uint32_t *group, uint32_t count)
+{
+    double bytes = 0;
+
+    for (uint32_t end = 0; end < 2; end++) {
+        for (uint32_t i = 1; i < count; i++) {
+            const st_directory_ref *earlier = &list->fragments[group[i - 1]].codings.ends[end].directory;
+            if (!st_directory_refs_equal(earlier, &list->fragments[group[i]].codings.ends[end].directory))
+                bytes += (double)earlier->bytes;
+        }
+    }
+    return bytes;
+}
+
 bool optimize_will_grow(const st_table_list *list, const st_footprint *sizes, const uint32_t *group, uint32_t count)
 {
-    double growth = estimate_growth(list, sizes, group, count);
+    double growth = estimate_growth(list, sizes, group, count) - count_spare_directory_bytes(list, group, count);
 
     for (uint32_t i = 0; i < count; i++) {
         const st_edit_add *add = &list->fragments[group[i]];
