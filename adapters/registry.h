@@ -9,7 +9,7 @@
 #define AD_PURGE_KIND "purge" /* which loads look for in the log */
 
 extern const co_adapter ad_load, ad_mutate, ad_merge, ad_schema, ad_revert, ad_optimize, ad_index, ad_query, ad_purge,
-    ad_notes, ad_receive;
+    ad_notes, ad_receive, ad_push;
 extern const co_registry ad_registry;
 
 #endif

@@ -90,11 +90,7 @@ const cli_command cli_mutate = {.name = "mutate",
 
 static sluice_status render_merge(cli_run *run, const st_node *result, sluice_error *err)
 {
-    static const char conflicts[] =
-        "{conflicts*conflict {kind}: {type}{key_text? {key_text}}{property?, property {property}}: {text}\n"
-        "{values?  values: base {values.base:json}, ours {values.ours:json}, theirs {values.theirs:json}\n}"
-        "{ours?  ours:   commit {ours} of {$into?{$into}|main}\n}"
-        "{theirs?  theirs: commit {theirs} of {$source}\n}}" CLI_DISPUTES;
+    static const char conflicts[] = CLI_CONFLICTS("{$into?{$into}|main}", "{$source}");
     static const char merged[] =
         CLI_REPEATED "{outcome}"
                      "{commit?: " CLI_CHANGES "; " CLI_COMMIT

@@ -74,7 +74,7 @@ extern const cli_command cli_init, cli_import, cli_load, cli_mutate, cli_scan, c
 extern const cli_command cli_history;
 extern const cli_command cli_backup, cli_salvage, cli_completion, cli_describe, cli_changes, cli_sql, cli_path,
     cli_token, cli_tenant, cli_host, cli_upgrade, cli_query, cli_shell, cli_ui, cli_mcp, cli_search;
-extern const cli_command cli_clone, cli_pull, cli_remote;
+extern const cli_command cli_clone, cli_fetch, cli_pull, cli_push, cli_remote;
 /* All of them, in the order of the help; ends with NULL. */
 extern const cli_command *const cli_commands[];
 const cli_command *cli_find_command(const char *name);                  /* NULL when absent */

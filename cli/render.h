@@ -36,6 +36,11 @@ sluice_status cli_render_end(cli_run *run, sluice_error *err); /* after success 
 #define CLI_DISPUTES                                                                                                   \
     "{by_property*property {property}: {conflicts} conflict{conflicts=1?|s}"                                           \
     "{flag?; to settle {conflicts=1?it|them}, pass {flag}{rules*={.}| or }}\n}"
+#define CLI_CONFLICTS(target, source)                                                                                  \
+    "{conflicts*conflict {kind}: {type}{key_text? {key_text}}{property?, property {property}}: {text}\n"               \
+    "{values?  values: base {values.base:json}, ours {values.ours:json}, theirs {values.theirs:json}\n}"               \
+    "{ours?  ours:   commit {ours} of " target "\n}"                                                                   \
+    "{theirs?  theirs: commit {theirs} of " source "\n}}" CLI_DISPUTES
 #define CLI_SETTLED "{settled?rules settled {settled} value{settled=1?|s}\n}"
 
 #endif

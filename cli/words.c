@@ -29,8 +29,8 @@ const cli_command *const cli_commands[] = {
     &cli_show, &cli_history, &cli_changes, &cli_checkpoint,
     /* Maintenance and repair */
     &cli_optimize, &cli_index, &cli_gc, &cli_backup, &cli_verify, &cli_recover, &cli_salvage, &cli_upgrade,
-    /* Replicas */
-    &cli_clone, &cli_pull, &cli_remote,
+    /* Clones */
+    &cli_clone, &cli_fetch, &cli_pull, &cli_push, &cli_remote,
     /* Hosts */
     &cli_tenant, &cli_token, &cli_host, &cli_top, &cli_jobs, &cli_cancel, &cli_reload,
     /* The program itself */
@@ -66,8 +66,8 @@ static const struct {
     {" fsck check repair ",
      "`verify` checks for damage; `recover` resolves interrupted writes; `salvage` rebuilds a damaged table"},
     {" watch tail follow cdc ", "`changes --follow` streams row changes"},
-    {" sync fetch push fork ",
-     "`clone` and `pull` keep a replica; `backup` copies a graph; `branch create` creates a branch"},
+    {" sync fork ",
+     "`clone`, `pull` and `push` exchange changes; `backup` copies a graph; `branch create` creates a branch"},
 };
 
 static const char *said_elsewhere(const char *word)

@@ -183,7 +183,7 @@ static sluice_status check_guard(st_graph *graph, const co_request *request, con
     if (request->dry_run)
         return SLUICE_OK;
     if (!adapter->receives)
-        PF_TRY(st_replica_refuse_write(graph, err));
+        PF_TRY(st_clone_refuse_write(graph, request->branch, err));
     if (st_guard_check(st_graph_volume(graph), err) == SLUICE_OK)
         return SLUICE_OK;
     if (err) {

@@ -21,6 +21,7 @@
     X(describe)                                                                                                        \
     X(diff)                                                                                                            \
     X(export)                                                                                                          \
+    X(fetch)                                                                                                           \
     X(gc)                                                                                                              \
     X(get)                                                                                                             \
     X(history)                                                                                                         \
@@ -44,6 +45,7 @@
     X(parts_stage)                                                                                                     \
     X(path)                                                                                                            \
     X(pull)                                                                                                            \
+    X(push)                                                                                                            \
     X(query)                                                                                                           \
     X(recover)                                                                                                         \
     X(remote)                                                                                                          \

@@ -127,6 +127,12 @@
     X(RECEIVE_AFTER_SEGMENT, "receive.after_segment")                                                                  \
     X(RECEIVE_AFTER_COMMIT, "receive.after_commit")                                                                    \
     X(RECEIVE_AFTER_GC, "receive.after_gc")                                                                            \
+    X(RECEIVE_BEFORE_SETTLE, "receive.before_settle")                                                                  \
+    X(PULL_BEFORE_MERGE, "pull.before_merge")                                                                          \
+    X(PUSH_AFTER_CHECKPOINT, "push.after_checkpoint")                                                                  \
+    X(PUSH_AFTER_BRANCH, "push.after_branch")                                                                          \
+    X(PUSH_AFTER_MERGE, "push.after_merge")                                                                            \
+    X(PUSH_AFTER_RESPONSE, "push.after_response")                                                                      \
     X(REMOTE_BEFORE_REMOVE, "remote.before_remove")                                                                    \
     X(REMOTE_AFTER_REMOVE, "remote.after_remove")                                                                      \
     X(CLONE_BEFORE_PUBLISH, "clone.before_publish")                                                                    \

@@ -8,6 +8,7 @@
  */
 #include "adapters/merge/base/merge_convert.h"
 #include "adapters/merge/base/merge_ruled.h"
+#include "adapters/merge/exchange.h"
 #include "adapters/merge/merge_pairs.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "adapters/merge/schema/merge_schema.h"
@@ -20,6 +21,7 @@
 #include "platform/check.h"
 #include "platform/test_switch.h"
 #include "store/bucket/heartbeat.h"
+#include "store/graph/remote.h"
 #include "store/log/horizon.h"
 #include "store/schema/large.h"
 #include "store/state/notes.h"
@@ -267,6 +269,8 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     const bool ahead = st_history_has(&job->source_history, &target->head);
     job->result->outcome = CO_MERGE_MERGED;
     PF_TRY(mrg_open_base(job, target, err));
+    if (!ahead)
+        PF_TRY(mrg_check_exchange(job, target, err));
     PF_TRY(ahead ? prepare_fast_forward(job, err) : align_sides(job, err));
     PF_TRY(ahead ? SLUICE_OK : mrg_audit_merges(job, target, err));
     PF_TRY(mrg_open_tables(job, err));
@@ -476,6 +480,8 @@ sluice_status co_merge(st_graph *graph, const co_merge_options *options, wk_exec
     if (!request.operation_given)
         request.operation = pf_id_new_operation();
     PF_TRY(check_options(options, err));
+    if (options->delete_source && st_is_tracking_branch(graph, options->source))
+        PF_TRY(st_clone_refuse_write(graph, options->source, err));
     PF_TRY(digest_request(options, &request.request, err));
     status = co_write_run(graph, &request, NULL, executor, &ad_merge, &job, &ret_result->receipt, err);
     if (status == SLUICE_OK && (ret_result->receipt.committed || options->dry_run)) {

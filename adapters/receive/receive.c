@@ -4,7 +4,9 @@
 #include "adapters/receive/receive_job.h"
 #include "adapters/registry.h"
 #include "coord/commit/durable.h"
+#include "coord/control/checkpoint.h"
 #include "coord/gc/gc.h"
+#include "platform/check.h"
 #include "platform/failpoint.h"
 #include "store/format/document.h"
 #include "store/fragment/table_files.h"
@@ -21,7 +23,7 @@
 static sluice_status read_head(receive_job *job, sluice_error *err)
 {
     st_snapshot *head = NULL;
-    PF_TRY(st_snapshot_open(job->graph, NULL, NULL, &head, err));
+    PF_TRY(st_snapshot_open(job->graph, job->branch, NULL, &head, err));
     job->report->head = st_snapshot_view(head)->head;
     job->report->head_us = st_snapshot_view(head)->head_time_us;
     st_snapshot_close(head);
@@ -30,15 +32,17 @@ static sluice_status read_head(receive_job *job, sluice_error *err)
 
 /* An earlier pull may have left its last commit unacknowledged, or the log suspect. Even an idle pull reports that commit, and
  * runs gc from it. */
-static sluice_status settle_head(st_graph *graph, sluice_error *err)
+static sluice_status settle_head(st_graph *graph, const char *branch, sluice_error *err)
 {
     st_log *log = NULL;
     lk_lockfile *locks = NULL;
-    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
+    uint64_t incarnation = 0;
+    PF_TRY(st_ref_read(graph, branch, &incarnation, err));
+    PF_TRY(st_graph_log(graph, incarnation, &log, err));
     PF_TRY(st_log_refresh(log, err));
     if (st_log_end(log).acknowledged >= st_log_end(log).number && st_log_check_suspect(log, NULL) == SLUICE_OK)
         return SLUICE_OK;
-    PF_TRY(co_branch_locks(graph, ST_MAIN_INCARNATION, &locks, err));
+    PF_TRY(co_branch_locks(graph, incarnation, &locks, err));
     const sluice_status status = co_log_settle(graph, log, locks, pf_deadline_in_ms(CO_WAIT_MS), err);
     lk_lockfile_close(locks);
     return status;
@@ -92,7 +96,7 @@ static sluice_status create_graph(receive_job *job, pf_volume **volume, sluice_e
     PF_GOTO(status, done, st_schema_decode(first.schema.bytes, (size_t)first.schema.size, &schema, err));
     const bool is_root = pf_id_is_nil(&first.sent.commit.parents[0]) && first.tables.length == 0;
     const st_commit root = {.id = is_root ? first.sent.commit.id : pf_id_new(), .time_us = first.sent.commit.time_us};
-    PF_GOTO(status, done, st_graph_init_clone(*volume, schema, &root, err));
+    PF_GOTO(status, done, st_graph_init_clone(*volume, schema, &root, remote.is_writable, err));
     status = co_graph_open_on(*volume, PF_WRITE, &ad_registry, &job->graph, err);
     *volume = NULL;
     if (status != SLUICE_OK)
@@ -153,12 +157,67 @@ static sluice_status run_rounds(receive_job *job, pf_volume **volume, uint64_t d
     }
 }
 
+/* ---- the pending push ---- */
+
+static sluice_status read_history(st_graph *graph, const char *branch, const char *at, st_history *ret_history,
+                                  sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    PF_TRY(st_snapshot_open(graph, branch, at, &snapshot, err));
+    const sluice_status status = st_history_of(graph, st_snapshot_view(snapshot), ret_history, err);
+    st_snapshot_close(snapshot);
+    return status;
+}
+
+/* Sets the report's pending_push and job->pushed by the checkpoint, even if the push has come back. */
+static sluice_status read_checkpoint(receive_job *job, sluice_error *err)
+{
+    st_control control = {0};
+    if (!job->remote->is_writable)
+        return SLUICE_OK;
+    PF_TRY(st_control_read(job->graph, &control, err));
+    const st_checkpoint *checkpoint = st_control_find_checkpoint(&control, CO_PUSH_CHECKPOINT);
+    if (checkpoint)
+        job->report->pending_push = checkpoint->commit;
+    st_control_free(&control);
+    if (pf_id_is_nil(&job->report->pending_push))
+        return SLUICE_OK;
+    return read_history(job->graph, NULL, CO_PUSH_CHECKPOINT, &job->pushed, err);
+}
+
+sluice_status co_forget_push(st_graph *graph, sluice_error *err)
+{
+    const co_checkpoint_request request = {.name = CO_PUSH_CHECKPOINT, .operation = pf_id_new_operation()};
+    return co_checkpoint_delete(graph, &request, &(co_checkpoint_receipt){0}, err);
+}
+
+/* Deletes the checkpoint if its push has come back. */
+static sluice_status settle_push(receive_job *job, sluice_error *err)
+{
+    st_history tracked = {0};
+    if (pf_id_is_nil(&job->report->pending_push))
+        return SLUICE_OK;
+    PF_TRY(read_history(job->graph, job->branch, NULL, &tracked, err));
+    const bool has_returned = st_history_has(&tracked, &job->pushed.head);
+    st_history_free(&tracked);
+    if (!has_returned)
+        return SLUICE_OK;
+    job->report->pending_push = (pf_id){0};
+    st_history_free(&job->pushed);
+    PF_TRY(PF_FAILPOINT(RECEIVE_BEFORE_SETTLE, err));
+    return co_forget_push(job->graph, err);
+}
+
+/* ---- jobs ---- */
+
+/* A new clone receives on main. Its tracking branch is created from that. */
 static receive_job begin_job(st_graph *graph, const st_remote *remote, const co_origin *origin, co_pull_report *report)
 {
     *report = (co_pull_report){0};
     return (receive_job){.graph = graph,
                          .remote = remote,
                          .origin = origin,
+                         .branch = graph && remote->is_writable ? ST_TRACKING_BRANCH : ST_MAIN_BRANCH,
                          .report = report,
                          .executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true}};
 }
@@ -166,6 +225,7 @@ static receive_job begin_job(st_graph *graph, const st_remote *remote, const co_
 static void end_job(receive_job *job)
 {
     pf_spill_buffer_free(&job->response);
+    st_history_free(&job->pushed);
     if (job->downloads.lock)
         (void)co_attempt_finish(job->graph, &job->downloads, NULL); /* what it cannot remove is gc's */
 }
@@ -174,7 +234,10 @@ sluice_status co_clone(pf_volume *volume, const st_remote *remote, uint64_t dept
                        co_pull_report *ret_report, sluice_error *err)
 {
     receive_job job = begin_job(NULL, remote, origin, ret_report);
-    const sluice_status status = run_rounds(&job, &volume, depth, err);
+    const co_branch_request tracking = {.name = ST_TRACKING_BRANCH, .operation = pf_id_new_operation()};
+    sluice_status status = run_rounds(&job, &volume, depth, err);
+    if (status == SLUICE_OK && remote->is_writable)
+        status = co_branch_create(job.graph, &tracking, &(co_branch_receipt){0}, err);
     end_job(&job);
     st_graph_close(job.graph);
     pf_volume_close(volume);
@@ -185,9 +248,14 @@ sluice_status co_pull(st_graph *graph, const st_remote *remote, const co_origin 
                       sluice_error *err)
 {
     receive_job job = begin_job(graph, remote, origin, ret_report);
-    PF_TRY(settle_head(graph, err));
-    PF_TRY(read_head(&job, err));
-    const sluice_status status = run_rounds(&job, NULL, 0, err);
+    sluice_status status;
+    PF_GOTO(status, done, settle_head(graph, job.branch, err));
+    PF_GOTO(status, done, read_head(&job, err));
+    PF_GOTO(status, done, read_checkpoint(&job, err));
+    PF_GOTO(status, done, settle_push(&job, err));
+    PF_GOTO(status, done, run_rounds(&job, NULL, 0, err));
+    status = settle_push(&job, err);
+done:
     end_job(&job);
     return status;
 }
@@ -242,6 +310,8 @@ sluice_status co_pull_expiry(st_graph *graph, co_pull_report *report, sluice_err
     co_gc_report collected = {0};
     uint64_t oldest = 0;
     bool has_expired = true;
+    PF_ASSERT(
+        !st_is_tracking_branch(graph, ST_TRACKING_BRANCH)); /* gc would expire a writable clone's own history too */
     if (report->origin.oldest_us > report->head_us || has_expired_up_to(volume, &report->origin.oldest))
         return SLUICE_OK;
     PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));

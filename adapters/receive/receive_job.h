@@ -7,11 +7,14 @@
 #include "adapters/receive/receive.h"
 #include "coord/write.h"
 #include "platform/files/spill_buffer.h"
+#include "store/state/ancestry.h"
 
 typedef struct receive_job {
     st_graph *graph; /* NULL until a clone has its first commit */
     const st_remote *remote;
     const co_origin *origin;
+    const char *branch; /* that receives */
+    st_history pushed;  /* of the pending push */
     co_pull_report *report;
     wk_executor executor;
     co_attempt downloads; /* its directory keeps files from gc until their commit is due; no lock: none was needed */
@@ -19,10 +22,19 @@ typedef struct receive_job {
     st_frames frames; /* what is left of the response */
 } receive_job;
 
+/* Sees the tables of a sender that is not trusted, before anything is staged. */
+typedef struct receive_inspector {
+    void *context;
+    sluice_status (*table)(void *context, const st_sent_table *table, const st_row_set *deleted, sluice_error *err);
+    /* For each fragment of the last table. It must make it a valid block, or fail. */
+    sluice_status (*fragment)(void *context, st_edit_add *add, const st_row_set *dead, sluice_error *err);
+} receive_inspector;
+
 typedef struct received_commit {
-    receive_job *job;
+    receive_job *job;                   /* NULL for a push */
+    const receive_inspector *inspector; /* only for a push */
     st_sent_commit sent;
-    st_frame schema, notes; /* without bytes: absent */
+    st_frame schema, notes, mark, changes; /* without bytes: absent */
     st_frames tables;
     uint64_t merged_incarnation;
 } received_commit;
@@ -53,6 +65,13 @@ sluice_status receive_place_files(receive_job *job, co_write *write, uint64_t ta
 /* ---- adapter.c ---- */
 
 sluice_status receive_publish(received_commit *commit, sluice_error *err);
+/* Takes an incarnation that never gets a directory. */
+sluice_status receive_take_incarnation(st_graph *graph, received_commit *commit, sluice_error *err);
+/* Names that incarnation in the plan's ancestry, for commits that this graph never sees. */
+sluice_status receive_plan_unseen(const received_commit *commit, co_write *write, sluice_error *err);
+/* Plans the commit's schema, notes, mark and tables. `schema` is the commit's, or else the base's. */
+sluice_status receive_plan_state(const received_commit *commit, co_write *write, const st_schema *schema,
+                                 sluice_error *err);
 
 /* ---- tables.c ---- */
 

@@ -15,7 +15,7 @@ sluice_status receive_fail_order(sluice_error *err)
 
 sluice_status receive_show_progress(const receive_job *job, sluice_error *err)
 {
-    return job->origin->progress ? job->origin->progress(job->origin->context, job->report, err) : SLUICE_OK;
+    return job && job->origin->progress ? job->origin->progress(job->origin->context, job->report, err) : SLUICE_OK;
 }
 
 typedef struct response_sink {
@@ -41,6 +41,8 @@ sluice_status receive_request(receive_job *job, st_send_request request, sluice_
     request.graph = job->remote->graph;
     request.since = job->report->head;
     request.since_us = job->report->head_us;
+    if (job->graph && st_is_tracking_branch(job->graph, job->branch))
+        request.push = st_push_operation(st_graph_id(job->graph), &job->report->pending_push);
     pf_spill_buffer_free(&job->response);
     job->response.limit = RESPONSE_MEMORY;
     job->report->requests++;
@@ -90,6 +92,8 @@ sluice_status receive_take_commit(receive_job *job, st_frames *frames, received_
     PF_TRY(receive_take_document(frames, "commit", st_sent_commit_fields, &ret_commit->sent, &found, err));
     PF_TRY(receive_take(frames, "schema", &ret_commit->schema, err));
     PF_TRY(receive_take(frames, "notes", &ret_commit->notes, err));
+    PF_TRY(receive_take(frames, "mark", &ret_commit->mark, err));
+    PF_TRY(receive_take(frames, "changes", &ret_commit->changes, err));
     if (!found || (ret_commit->sent.is_whole && !ret_commit->schema.bytes))
         return receive_fail_order(err);
     ret_commit->tables = *frames;

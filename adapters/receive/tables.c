@@ -123,7 +123,7 @@ static sluice_status complete_item(table_plan *plan, st_frames *frames, st_item 
     PF_TRY(take_set(frames, "dead", plan->sent.table, &item->dead, err));
     item->dead_count = st_row_set_count(item->dead);
     if (item->dead_count >= fragment->rows || st_row_set_count_range(item->dead, 0, fragment->rows) != item->dead_count)
-        return pf_fail(err, SLUICE_CORRUPT, "the origin has sent deletions that do not fit their fragment");
+        return pf_fail(err, SLUICE_CORRUPT, "a transfer has deletions that do not fit their fragment");
     if (!fragment->attached)
         return rows.bytes ? receive_fail_order(err) : SLUICE_OK;
     if (!rows.bytes || rows.size != fragment->bytes || rows.size == 0)
@@ -143,7 +143,10 @@ static sluice_status take_adds(table_plan *plan, st_frames *frames, sluice_error
         PF_TRY(receive_take_document(frames, "add", st_sent_add_fields, &item.add, &found, err));
         if (!found)
             return SLUICE_OK;
+        const receive_inspector *inspector = plan->commit->inspector;
         sluice_status status = complete_item(plan, frames, &item, err);
+        if (status == SLUICE_OK && inspector)
+            status = inspector->fragment(inspector->context, &item.add, item.dead, err);
         if (status == SLUICE_OK)
             status = append_item(item.add.fragment.attached ? &plan->blocks : &plan->files, &item, err);
         st_item_free(&item);
@@ -183,8 +186,9 @@ static sluice_status append_adds(st_edit *edit, const st_table_list *list, sluic
 static sluice_status make_edit(table_plan *plan, st_edit *edit, sluice_error *err)
 {
     char stem[AD_STEM];
-    /* An edit with many files may become a file itself, which cannot have attachments. */
-    const bool keeps_blocks = plan->blocks.count + plan->files.count + plan->merged.count <= ATTACHED_MAX &&
+    /* An edit with many files may become a file itself, which cannot have attachments. Nor can the intent of a push. */
+    const bool keeps_blocks = !plan->commit->inspector &&
+                              plan->blocks.count + plan->files.count + plan->merged.count <= ATTACHED_MAX &&
                               plan->block_bytes <= ST_PACK_BYTES && !plan->blocks_have_dead_rows;
     if (plan->blocks.count > 0 && !keeps_blocks)
         PF_TRY(merge_blocks(plan, err));
@@ -217,11 +221,13 @@ static sluice_status plan_table(table_plan *plan, st_frames *frames, sluice_erro
     const uint64_t table = plan->sent.table;
     st_edit edit = {0};
     if (!st_schema_find_table(plan->schema, table) || ad_changes_have_table(&plan->write->delta.changes, table))
-        return pf_fail(err, SLUICE_CORRUPT, "the origin has sent a table twice, or one that its schema lacks");
+        return pf_fail(err, SLUICE_CORRUPT, "a transfer has a table twice, or one that its schema lacks");
     PF_TRY(take_set(frames, "delete", table, &plan->deleted, err));
+    if (plan->commit->inspector)
+        PF_TRY(plan->commit->inspector->table(plan->commit->inspector->context, &plan->sent, plan->deleted, err));
     PF_TRY(take_adds(plan, frames, err));
     if (plan->sent.carried > count_thin_rows(&plan->files))
-        return pf_fail(err, SLUICE_CORRUPT, "the origin has sent more carried rows than its thin fragments have");
+        return pf_fail(err, SLUICE_CORRUPT, "a transfer has more carried rows than its thin fragments have");
     const sluice_status status = make_edit(plan, &edit, err);
     if (status != SLUICE_OK || (edit.add_count == 0 && !edit.replace && !plan->deleted)) {
         st_edit_free(&edit);

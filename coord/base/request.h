@@ -15,6 +15,7 @@ typedef struct co_request {
     const char *branch;   /* name */
     bool creates;         /* makes the branch, with this commit as its first; it must not be there */
     const char *from;     /* creates: where it begins (coord/branch/branch.h); NULL: main's head */
+    const char *from_at;  /* creates: a place on that branch; NULL: its head */
     pf_id operation;      /* minted by the command when the user gave none; never nil */
     bool operation_given; /* by --op-id: looked up before staging */
     pf_sha256 request;    /* digest of the content; may be set by the payload half (co_write_set_request) */

@@ -4,6 +4,7 @@
 #include "coord/branch/branch_impl.h"
 #include "platform/check.h"
 #include "platform/reason.h"
+#include "store/graph/random_ids.h"
 #include "store/read/place.h"
 #include "store/state/summary.h"
 #include <stdio.h>
@@ -180,16 +181,16 @@ sluice_status co_branch_check_free(st_graph *graph, const char *name, sluice_err
 }
 
 typedef struct minting {
+    const st_graph *graph;
     st_control_receipt *receipt;
-    uint64_t incarnation, row_block;
+    uint64_t incarnation, *row_block;
 } minting;
 
 static sluice_status mint(void *context, st_control *control, sluice_error *err)
 {
     minting *made = context;
-    if (!pf_mul_u64(control->next_row_block, ST_ROW_BLOCK, &made->row_block))
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has run out of row ids");
-    control->next_row_block++;
+    if (made->row_block)
+        PF_TRY(st_control_claim_row_block(made->graph, control, made->row_block, err));
     made->incarnation = control->next_incarnation++;
     if (!made->receipt)
         return SLUICE_OK;
@@ -200,10 +201,9 @@ static sluice_status mint(void *context, st_control *control, sluice_error *err)
 sluice_status co_branch_mint(st_graph *graph, st_control_receipt *receipt, uint64_t *ret_incarnation,
                              uint64_t *ret_row_block, pf_deadline deadline, sluice_error *err)
 {
-    minting made = {.receipt = receipt};
+    minting made = {.graph = graph, .receipt = receipt, .row_block = ret_row_block};
     sluice_status status = st_control_update(graph, mint, &made, deadline, err);
     *ret_incarnation = made.incarnation;
-    *ret_row_block = made.row_block;
     return status;
 }
 

@@ -318,7 +318,7 @@ sluice_status co_branch_delete(st_graph *graph, const co_branch_request *request
     sluice_status status;
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     *ret_receipt = (co_branch_receipt){0};
-    PF_TRY(st_replica_refuse_write(graph, err));
+    PF_TRY(st_clone_refuse_write(graph, request->name, err));
     PF_GOTO(status, done, digest_request(request, &del.digest, err));
     PF_GOTO(status, done, lk_lockfile_open(st_graph_volume(graph), "locks/graph", &del.graph_locks, err));
     status = st_graph_transact(graph, delete_once, &del, del.deadline, err);

@@ -47,7 +47,7 @@ sluice_status co_source_hold(st_graph *graph, co_source *source, const st_view *
 sluice_status co_view_acknowledge(st_graph *graph, const st_view *view, pf_deadline deadline, sluice_error *err);
 void co_source_close(co_source *source); /* safe on a zeroed one */
 
-/* The control step of making a branch: an incarnation and a block of row ids; where a receipt is given, it gets the
+/* The control step of making a branch: an incarnation and, unless `ret_row_block` is NULL, a block of row ids; where a receipt is given, it gets the
  * incarnation and goes into the same record. */
 sluice_status co_branch_mint(st_graph *graph, st_control_receipt *receipt, uint64_t *ret_incarnation,
                              uint64_t *ret_row_block, pf_deadline deadline, sluice_error *err);

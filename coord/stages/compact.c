@@ -19,6 +19,7 @@
 #include "platform/check.h"
 #include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
+#include "store/graph/random_ids.h"
 #include "store/schema/grow.h"
 #include "store/state/expired_edits.h"
 #include "store/state/folding.h"
@@ -287,7 +288,7 @@ static sluice_status note_file(void *found, const char *path, sluice_error *err)
 static sluice_status secure_directories(const co_run *run, uint64_t table, sluice_error *err)
 {
     const st_table_entry *entry = st_view_table(st_snapshot_view(run->write.base), table);
-    return table < ST_DERIVED_ID_FIRST || (entry && entry->page_count > 0)
+    return table < ST_RANDOM_ID_FIRST || (entry && entry->page_count > 0)
                ? SLUICE_OK
                : st_table_make_folders(run->volume, table, err);
 }

@@ -45,7 +45,7 @@ static sluice_status find_source(co_run *run, sluice_error *err)
     }
     if (run->incarnation)
         return SLUICE_OK;
-    PF_TRY(co_source_find(graph, run->request.from, NULL, &run->source, err));
+    PF_TRY(co_source_find(graph, run->request.from, run->request.from_at, &run->source, err));
     run->base_branch = run->source.name;
     PF_TRY(st_graph_log(graph, run->source.incarnation, &run->log, err));
     PF_TRY(co_branch_locks(graph, run->source.incarnation, &run->locks, err));
@@ -67,7 +67,10 @@ static sluice_status hold_source(co_run *run, sluice_error *err)
 /* Ids for the branch, and its ref as the visible effect. */
 static sluice_status declare_ref(co_run *run, sluice_error *err)
 {
-    PF_TRY(co_branch_mint(run->write.graph, NULL, &run->made, &run->row_block, co_run_deadline(run), err));
+    /* The rows of a push have their ids. Only 8,191 blocks lie below 2^53, so its branch must not use one up. */
+    const bool needs_block = run->write.delta.commit.merged_count == 0;
+    PF_TRY(co_branch_mint(run->write.graph, NULL, &run->made, needs_block ? &run->row_block : NULL,
+                          co_run_deadline(run), err));
     PF_TRY(PF_RESIZE(run->write.effects, 1, err));
     run->write.effect_count = 1;
     run->write.effects[0] = (ad_effect){.kind = AD_EFFECT_CREATE_REF, .incarnation = run->made};

@@ -3,6 +3,7 @@
  */
 #include "host/access/access.h"
 #include "ops/cypher/statement.h"
+#include "ops/remote/origin.h"
 #include "ops/table.h"
 #include "platform/reason.h"
 
@@ -18,6 +19,7 @@ host_role host_role_of(const op_def *op)
                                                &op_mutate_def,
                                                &op_query_write_def,
                                                &op_merge_def,
+                                               &op_accept_push_def,
                                                &op_revert_def,
                                                &op_undo_def,
                                                &op_branch_create_def,

@@ -30,7 +30,8 @@ static sluice_status take_charset(api_request *request, const char *content_type
     const char *at = content_type ? strchr(content_type, ';') : NULL, *dot = strrchr(name, '.');
     char charset[sizeof request->charset] = "utf-8";
 
-    if ((op_given(&request->call, "encoding") && !request->charset[0]) ||
+    if (op_field_index(request->call.op, "encoding") < 0 ||
+        (op_given(&request->call, "encoding") && !request->charset[0]) ||
         (dot && (strcasestr(dot, ".arrow") || strcasestr(dot, ".parquet") || strcasestr(dot, ".feather"))))
         return SLUICE_OK;
     for (; at; at = strchr(at, ';')) {
@@ -255,7 +256,8 @@ static sluice_status begin_input(api_request *request, const char *content_type,
                 "add ?type=Person, or send multipart/form-data with one part per input, named by type");
         return SLUICE_USAGE;
     }
-    if (!extension && content_type && !api_type_is(content_type, API_BYTES) && !op_given(&request->call, "format")) {
+    const bool needs_format = op_field_index(request->call.op, "format") >= 0 && !op_given(&request->call, "format");
+    if (!extension && content_type && !api_type_is(content_type, API_BYTES) && needs_format) {
         api_refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, SLUICE_USAGE, "Content-Type names no input format");
         pf_hint(&request->error, "send text/csv, " API_JSON_LINES ", application/vnd.apache.arrow.stream or "
                                  "application/vnd.apache.parquet, or add the parameter format");

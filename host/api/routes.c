@@ -16,6 +16,7 @@ static const api_route of_host[] = {
     {&host_copy_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
     {&op_send_commits_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
     {&op_send_files_def, "submit", "GET", HOST_READER, API_BODY_REQUEST, false, NULL},
+    {&op_accept_push_def, "submit", "POST", HOST_WRITER, API_BODY_INPUTS, true, NULL},
     {&op_jobs_def, "list", "GET", HOST_READER, API_BODY_REQUEST, true, NULL},
     {&op_cancel_def, "cancel", "POST", HOST_READER, API_BODY_REQUEST, true, NULL},
 };

@@ -54,7 +54,8 @@ static const op_def *find_statement(const st_node *params)
 
 const op_def *host_find_operation(const char *command, const st_node *params)
 {
-    static const op_def *const transfers[] = {&host_copy_def, &op_send_commits_def, &op_send_files_def};
+    static const op_def *const transfers[] = {&host_copy_def, &op_send_commits_def, &op_send_files_def,
+                                              &op_accept_push_def};
     const st_node *words = op_member(params, "words");
     const char *name = words ? command : op_member_text(params, "operation");
     if (!name || (words && !host_words_are_good(words)))

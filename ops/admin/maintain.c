@@ -142,6 +142,7 @@ static sluice_status maintain_types(op_call *call, sluice_error *err)
     if (has_thresholds(call)) {
         PF_TRY(op_open(call, PF_READ, err));
         PF_TRY(st_graph_is_replica(call->graph, &is_replica, err));
+        is_replica |= st_is_tracking_branch(call->graph, op_branch(call));
     }
     if (is_replica) /* it receives what its origin optimizes, so nothing is ever due, and a host's schedule does not fail */
         return report_tables(call, &result, &clean, err);

@@ -1,5 +1,6 @@
 /*
- * clone, pull and remote: a read-only graph that follows one branch of another (adapters/receive/receive.h).
+ * clone, fetch, pull and remote: a graph that follows one branch of another (adapters/receive/receive.h). In a writable clone, a
+ * pull is a fetch and a merge of the tracking branch. In a replica the two are the same.
  *
  * A clone is built in a draft directory, which is renamed once it has the origin's head. A follower holds the link's lock only
  * during a round, and reads the link again in each, so `remote` can change it meanwhile.
@@ -7,8 +8,11 @@
 #include "ops/admin/backup.h"
 #include "ops/indexes.h"
 #include "ops/operation.h"
+#include "ops/pool.h"
 #include "ops/remote/origin.h"
 #include "ops/remote/remote.h"
+#include "ops/warning.h"
+#include "ops/write/merge_run.h"
 #include "platform/failpoint.h"
 #include "platform/files/path.h"
 #include "platform/files/user_tree.h"
@@ -24,14 +28,12 @@
 /* clang-format off */
 #define EXPIRY_FIELD \
     {"expiry", 0, OP_CHOICE, "origin|local", \
-     "expire history when the origin does (the default), or only by the replica's own gc", 0}
+     "a replica expires history when the origin does (the default), or only by its own gc", 0}
 /* clang-format on */
 enum { EXPIRY_ORIGIN, EXPIRY_LOCAL };
 
-static sluice_status put_transfer(op_call *call, const st_remote *remote, const co_pull_report *report,
-                                  int64_t began_ns, sluice_error *err)
+static void put_transfer_members(st_json *json, const st_remote *remote, const co_pull_report *report, int64_t began_ns)
 {
-    st_json *json = op_begin(call);
     op_put_text(json, "origin", remote->source);
     op_put_text(json, "branch", remote->branch);
     op_put_id(json, "head", &report->head);
@@ -42,6 +44,12 @@ static sluice_status put_transfer(op_call *call, const st_remote *remote, const 
     op_put_bool(json, "skipped_history", report->has_jumped);
     op_put_number(json, "expired", report->expired);
     op_put_double(json, "seconds", (double)(pf_monotonic_ns() - began_ns) / 1e9);
+}
+
+static sluice_status put_transfer(op_call *call, const st_remote *remote, const co_pull_report *report,
+                                  int64_t began_ns, sluice_error *err)
+{
+    put_transfer_members(op_begin(call), remote, report, began_ns);
     return op_end(call, err);
 }
 
@@ -65,25 +73,31 @@ static void build_indexes(op_call *call, const char *path, st_graph *graph)
 
 static const op_field clone_fields[] = {
     {"source", 0, OP_TEXT, "SOURCE", "the origin: a directory, s3://BUCKET/PREFIX or a graph's URL", OP_OPERAND},
-    {"replica", 0, OP_FLAG, NULL, "make a read-only replica, which `pull` keeps up to date (required)", 0},
-    {"branch", 0, OP_TEXT, "B", "the origin's branch, which becomes the replica's main (default: main)", 0},
+    {"replica", 0, OP_FLAG, NULL, "make a read-only replica, which `pull` keeps equal to the origin", 0},
+    {"branch", 0, OP_TEXT, "B", "the origin's branch, which becomes the clone's main (default: main)", 0},
     {"depth", 0, OP_NUMBER, "N", "begin with only the last N commits (default: all retained history)", OP_POSITIVE},
     EXPIRY_FIELD,
     {0},
 };
+
+static sluice_status check_expiry(const op_call *call, const st_remote *remote, sluice_error *err)
+{
+    if (!remote->is_writable || !op_given(call, "expiry"))
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_USAGE, "--expiry is only for a replica");
+    pf_hint(err, "a writable clone keeps its history until you run gc on it");
+    return SLUICE_USAGE;
+}
 
 static sluice_status read_clone_request(const op_call *call, st_remote *remote, sluice_error *err)
 {
     const char *branch = op_branch(call);
     if (!op_given(call, "source"))
         return pf_fail(err, SLUICE_USAGE, "clone needs a source");
-    if (!op_given(call, "replica")) {
-        pf_fail(err, SLUICE_USAGE, "a clone can only be a read-only replica");
-        pf_hint(err, "add --replica; for a writable copy, use the command `backup`");
-        return SLUICE_USAGE;
-    }
+    remote->is_writable = !op_given(call, "replica");
+    PF_TRY(check_expiry(call, remote, err));
     if (pf_is_s3_url(call->path)) {
-        pf_fail(err, SLUICE_USAGE, "a replica needs a local directory");
+        pf_fail(err, SLUICE_USAGE, "a clone needs a local directory");
         pf_hint(err, "the command `backup --follow` keeps a copy on an object store");
         return SLUICE_USAGE;
     }
@@ -91,13 +105,13 @@ static sluice_status read_clone_request(const op_call *call, st_remote *remote, 
         return pf_fail(err, SLUICE_INVALID_NAME, "--branch is not a valid name of a branch");
     PF_TRY(pf_path_check_new_directory(call->path, err));
     if (pf_path_exists(call->path)) {
-        pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the replica's directory already exists", "%s already exists",
+        pf_fail_private(err, SLUICE_ALREADY_EXISTS, "the clone's directory already exists", "%s already exists",
                         call->path);
-        pf_hint(err, "name a new directory; the command `pull` updates a replica");
+        pf_hint(err, "name a new directory; the command `pull` updates a clone");
         return SLUICE_ALREADY_EXISTS;
     }
     (void)snprintf(remote->branch, sizeof remote->branch, "%s", branch);
-    remote->keeps_history = op_number(call, "expiry") == EXPIRY_LOCAL;
+    remote->keeps_history = remote->is_writable || op_number(call, "expiry") == EXPIRY_LOCAL;
     return op_origin_set_source(remote, op_text(call, "source"), err);
 }
 
@@ -134,8 +148,17 @@ const op_def op_clone_def = {.name = "clone", .traits = OP_WRITES | OP_LOCAL, .f
 /* ---- pull ---- */
 
 static const op_field pull_fields[] = {
-    {"follow", 'f', OP_FLAG, NULL, "keep pulling new commits, until interrupted", 0},
+    {"follow", 'f', OP_FLAG, NULL, "keep pulling new commits into a replica, until interrupted", 0},
     {"lag", 0, OP_TEXT, "SECONDS", "with --follow, the time from one pull to the next (default: 0.5)", 0},
+    {"branch", 0, OP_TEXT, "B", "the branch of a writable clone to merge into (default: main)", OP_BRANCH},
+    OP_ON_CONFLICT_FIELD,
+    OP_MERGE_RULE_FIELDS,
+    {"dry-run", 0, OP_FLAG, NULL, "fetch, but only check the merge", 0},
+    OP_STRICT_FIELDS,
+    OP_POOL_WORKERS_FIELD,
+    OP_MEMORY_FIELD,
+    OP_NO_INDEX_FIELD,
+    OP_COMMIT_FIELDS,
     {0},
 };
 
@@ -145,20 +168,6 @@ typedef struct puller {
     pf_deadline next_expiry; /* zero: at once */
     bool has_indexed;
 } puller;
-
-/* Takes the link's lock, and then reads the link. The caller closes *ret_lock, also on failure. */
-static sluice_status lock_link(op_origin *origin, pf_file **ret_lock, sluice_error *err)
-{
-    st_graph *graph = origin->call->graph;
-    st_remote remote;
-    PF_TRY(st_remote_read(graph, &remote, err)); /* other graphs may have no such lock */
-    PF_TRY(st_remote_lock(graph, pf_deadline_in_ms(CO_WAIT_MS), ret_lock, err));
-    PF_TRY(st_remote_read(graph, &remote, err));
-    if (strcmp(remote.source, origin->remote.source) != 0)
-        op_origin_close(origin);
-    origin->remote = remote;
-    return SLUICE_OK;
-}
 
 static sluice_status follow_expiry(puller *pull, sluice_error *err)
 {
@@ -173,12 +182,13 @@ static sluice_status follow_expiry(puller *pull, sluice_error *err)
 static sluice_status pull_once(puller *pull, sluice_error *err)
 {
     op_call *call = pull->origin.call;
-    const co_origin transport = op_origin_transport(&pull->origin);
     pf_file *lock = NULL;
     sluice_status status;
     pull->report = (co_pull_report){0};
-    PF_GOTO(status, done, lock_link(&pull->origin, &lock, err));
-    PF_GOTO(status, done, co_pull(call->graph, &pull->origin.remote, &transport, &pull->report, err));
+    PF_GOTO(status, done, op_origin_lock(&pull->origin, &lock, err));
+    PF_GOTO(status, done, op_origin_fetch(&pull->origin, &pull->report, err));
+    if (pull->origin.remote.is_writable) /* its history and index files are its own */
+        goto done;
     PF_GOTO(status, done, follow_expiry(pull, err));
     if (pull->report.commits > 0 || !pull->has_indexed) /* an earlier pull may have died before this */
         build_indexes(call, call->path, call->graph);
@@ -235,6 +245,32 @@ static sluice_status follow(puller *pull, sluice_error *err)
     return status;
 }
 
+static sluice_status merge_fetched(const puller *pull, sluice_error *err)
+{
+    op_call *call = pull->origin.call;
+    co_merge_result result = {0};
+    PF_TRY(PF_FAILPOINT(PULL_BEFORE_MERGE, err));
+    sluice_status status = op_origin_merge(call, op_text(call, "message"), &result, err);
+    if (status == SLUICE_OK) {
+        put_transfer_members(op_begin(call), &pull->origin.remote, &pull->report, call->began_ns);
+        op_put_merge(call, &result);
+        status = op_end(call, err);
+    }
+    co_merge_result_free(&result);
+    return status;
+}
+
+/* A replica merges nothing, and a merge may need a decision that a follower cannot make. */
+static sluice_status check_pull_fields(const op_call *call, const st_remote *remote, sluice_error *err)
+{
+    if (remote->is_writable && op_given(call, "follow"))
+        return pf_fail(err, SLUICE_USAGE, "--follow is only for a replica");
+    for (int i = op_field_index(call->op, "branch"); !remote->is_writable && pull_fields[i].name; i++)
+        if (call->values[i].given)
+            return pf_fail(err, SLUICE_USAGE, "--%s is only for a writable clone", pull_fields[i].name);
+    return SLUICE_OK;
+}
+
 static sluice_status run_pull(op_call *call, sluice_error *err)
 {
     puller pull = {.origin.call = call};
@@ -244,8 +280,12 @@ static sluice_status run_pull(op_call *call, sluice_error *err)
     if (follows && !call->owns_process)
         return pf_fail(err, SLUICE_USAGE, "--follow is for the command; a program repeats the pull");
     PF_TRY(op_open(call, PF_WRITE, err));
+    PF_TRY(st_remote_read(call->graph, &pull.origin.remote, err));
+    PF_TRY(check_pull_fields(call, &pull.origin.remote, err));
     sluice_status status = follows ? follow(&pull, err) : pull_once(&pull, err);
-    if (status == SLUICE_OK && !follows)
+    if (status == SLUICE_OK && pull.origin.remote.is_writable)
+        status = merge_fetched(&pull, err);
+    else if (status == SLUICE_OK && !follows)
         status = put_transfer(call, &pull.origin.remote, &pull.report, call->began_ns, err);
     op_origin_close(&pull.origin);
     return status;
@@ -253,12 +293,26 @@ static sluice_status run_pull(op_call *call, sluice_error *err)
 
 const op_def op_pull_def = {.name = "pull", .traits = OP_WRITES | OP_LOCAL, .fields = pull_fields, .run = run_pull};
 
+static sluice_status run_fetch(op_call *call, sluice_error *err)
+{
+    puller pull = {.origin.call = call};
+    PF_TRY(op_open(call, PF_WRITE, err));
+    sluice_status status = pull_once(&pull, err);
+    if (status == SLUICE_OK)
+        status = put_transfer(call, &pull.origin.remote, &pull.report, call->began_ns, err);
+    op_origin_close(&pull.origin);
+    return status;
+}
+
+const op_def op_fetch_def = {.name = "fetch", .traits = OP_WRITES | OP_LOCAL, .fields = op_no_fields, .run = run_fetch};
+
 /* ---- remote ---- */
 
 static const op_field remote_fields[] = {
-    {"set-url", 0, OP_TEXT, "SOURCE", "pull from here instead; it must have the replica's last commit", 0},
+    {"set-url", 0, OP_TEXT, "SOURCE", "use this origin instead; it must have the last commit that was fetched", 0},
+    {"branch", 0, OP_TEXT, "B", "the branch of a writable clone to compare with the origin (default: main)", OP_BRANCH},
     EXPIRY_FIELD,
-    {"detach", 0, OP_FLAG, NULL, "end the link for good, and make the graph writable", 0},
+    {"detach", 0, OP_FLAG, NULL, "end the link for good, which makes a replica writable", 0},
     {0},
 };
 
@@ -266,17 +320,22 @@ static const op_field remote_fields[] = {
 static sluice_status put_link(op_call *call, const st_remote *remote, const co_pull_report *report,
                               const sluice_error *failure, sluice_error *err)
 {
+    uint64_t ahead = 0, unmerged = 0;
+    if (remote->is_writable)
+        PF_TRY(op_origin_compare(call->graph, op_branch(call), &ahead, &unmerged, err));
     st_json *json = op_begin(call);
     op_put_text(json, "origin", remote->source);
     op_put_text(json, "branch", remote->branch);
     op_put_id(json, "origin_graph", &remote->graph);
+    op_put_bool(json, "replica", !remote->is_writable);
+    op_put_number(json, "ahead", ahead);
     op_put_text(json, "expiry", remote->keeps_history ? "local" : "origin");
     op_put_bool(json, "detached", op_given(call, "detach"));
     if (report) {
         const double lag_us = (double)report->origin.time_us - (double)report->head_us;
         op_put_id(json, "head", &report->head);
         op_put_id(json, "origin_head", &report->origin.commit);
-        op_put_number(json, "behind", report->origin.behind);
+        op_put_number(json, "behind", report->origin.behind + unmerged);
         op_put_double(json, "lag_seconds", report->origin.behind > 0 ? lag_us / 1e6 : 0);
     }
     if (failure)
@@ -304,6 +363,7 @@ static sluice_status change_link(op_origin *origin, sluice_error *err)
     const co_origin transport = op_origin_transport(origin);
     co_pull_report report;
     const bool moves = op_given(call, "set-url");
+    PF_TRY(check_expiry(call, &origin->remote, err));
     if (op_given(call, "expiry"))
         origin->remote.keeps_history = op_number(call, "expiry") == EXPIRY_LOCAL;
     if (moves) {
@@ -323,7 +383,7 @@ static sluice_status run_remote(op_call *call, sluice_error *err)
     if (edits && detaches)
         return pf_fail(err, SLUICE_USAGE, "--detach excludes --set-url and --expiry");
     PF_TRY(op_open(call, edits || detaches ? PF_WRITE : PF_READ, err));
-    sluice_status status = edits || detaches ? lock_link(&origin, &lock, err) : show_link(&origin, err);
+    sluice_status status = edits || detaches ? op_origin_lock(&origin, &lock, err) : show_link(&origin, err);
     if (status == SLUICE_OK && lock)
         status = change_link(&origin, err);
     (void)pf_close(lock, NULL); /* nothing was written through it */

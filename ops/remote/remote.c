@@ -4,8 +4,10 @@
  */
 #include "ops/remote/remote.h"
 #include "ops/operation.h"
+#include "ops/remote/origin.h"
 #include "ops/remote/response.h"
 #include "ops/remote/upload.h"
+#include "platform/check.h"
 #include "platform/percent.h"
 #include "platform/process/interruption.h"
 #include "platform/process/watch.h"
@@ -24,6 +26,7 @@ typedef struct remote_call {
     op_response response;
     pf_buffer url, body, authorization;
     op_upload upload;
+    pf_http_part pushed;
     pf_watch *watch;
     bool refused; /* we could not take what the host sent */
 } remote_call;
@@ -127,6 +130,17 @@ static sluice_status open_inputs(remote_call *remote, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* The rows of a push are no file that a load could read, so nothing is listed or inspected. */
+static sluice_status open_pushed_rows(remote_call *remote, sluice_error *err)
+{
+    const op_input *rows = remote->call->inputs;
+    PF_ASSERT(remote->call->input_count == 1);
+    remote->pushed = (pf_http_part){.name = rows->type, .file = rows->path};
+    remote->post.parts = &remote->pushed;
+    remote->post.part_count = 1;
+    return pf_scratch_input(rows->arrow, rows->path, &remote->pushed.input, err);
+}
+
 static sluice_status put_request(remote_call *remote, sluice_error *err)
 {
     op_call *call = remote->call;
@@ -138,7 +152,9 @@ static sluice_status put_request(remote_call *remote, sluice_error *err)
         PF_TRY(op_with_document(remote->body.data, remote->body.length, put_query, &remote->url, err));
         remote->body.length = 0;
     }
-    if (has_field(call, "inputs")) {
+    if (call->op == &op_accept_push_def) {
+        PF_TRY(open_pushed_rows(remote, err));
+    } else if (has_field(call, "inputs")) {
         PF_TRY(open_inputs(remote, err));
     } else if (op_takes_content(call->op)) {
         const bool has_rules_instead = has_field(call, "merge-rule") && op_number(call, "merge-rule") > 0;
@@ -258,6 +274,7 @@ static sluice_status request(op_call *call, op_follower *follower, sluice_error 
         follower->lost = !remote.response.ended && !remote.refused;
     pf_watch_close(remote.watch);
     op_upload_close(&remote.upload);
+    pf_input_close(remote.pushed.input);
     op_response_free(&remote.response);
     pf_buffer_free(&remote.url);
     pf_buffer_free(&remote.body);

@@ -17,13 +17,8 @@
 static const op_field fields[] = {
     {"source", 0, OP_TEXT, "SOURCE", "the branch to merge", OP_OPERAND | OP_REQUIRED | OP_BRANCH},
     {"into", 0, OP_TEXT, "B", "the branch to merge into (default: main)", OP_BRANCH},
-    {"on-conflict", 0, OP_CHOICE, OP_CONFLICT_CHOICES,
-     "if both sides changed a row: fail, or keep the target's or source's row, or only its conflicting values", 0},
-    {"rule", 0, OP_LIST, "[LABEL.]P=RULE",
-     "if both sides changed this property, take ours, theirs, min, max or the sum of their changes (repeatable)", 0},
-    {"pair", 0, OP_LIST, "LABEL[.P,...]",
-     "unite new nodes or relationships that agree in these properties (repeatable)", 0},
-    OP_KEEP_APART_FIELD,
+    OP_ON_CONFLICT_FIELD,
+    OP_MERGE_RULE_FIELDS,
     {"delete-source", 0, OP_FLAG, NULL, "delete the merged branch, unless it has changed since", 0},
     OP_DRY_RUN_FIELD,
     OP_STRICT_FIELDS,
@@ -98,22 +93,35 @@ static sluice_status report_conflicts(op_call *call, const co_merge_result *resu
     return SLUICE_MERGE_CONFLICT;
 }
 
-static sluice_status report_merge(op_call *call, const co_merge_result *result, sluice_error *err)
+/* A field that the operation lacks has its default. */
+static const op_value *find_arg(const op_call *call, const char *name)
 {
-    st_json *json = op_begin(call);
+    static const op_value absent;
+    return op_field_index(call->op, name) >= 0 ? op_arg(call, name) : &absent;
+}
+
+void op_put_merge(op_call *call, const co_merge_result *result)
+{
+    st_json *json = &call->json;
     op_put_text(json, "outcome", co_merge_outcome_name(result->outcome));
     op_put_commit(call);
     op_put_id(json, "source", &result->source_head);
     op_put_changes(call);
     if (result->has_rules)
         op_put_number(json, "settled", result->settled);
-    if (op_given(call, "delete-source") && !op_given(call, "dry-run")) {
+    if (find_arg(call, "delete-source")->given && !op_given(call, "dry-run")) {
         op_put_bool(json, "branch_deleted", result->branch_deleted);
         op_put_text(json, "reason", result->branch_deleted ? NULL : result->not_deleted);
     }
-    op_put_bool(json, "dry_run", op_given(call, "dry-run"));
+    op_put_bool(json, "dry_run", find_arg(call, "dry-run")->given);
     op_put_operation(call);
     op_put_warnings(call);
+}
+
+static sluice_status report_merge(op_call *call, const co_merge_result *result, sluice_error *err)
+{
+    (void)op_begin(call);
+    op_put_merge(call, result);
     return op_end(call, err);
 }
 
@@ -155,7 +163,7 @@ static sluice_status raise_warnings(op_call *call, const void *context, sluice_e
 
 sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_merge_result *result, sluice_error *err)
 {
-    const uint64_t choice = op_number(call, "on-conflict");
+    const uint64_t choice = find_arg(call, "on-conflict")->number;
     const bool by_property = choice > CO_MERGE_THEIRS;
     op_review review = {.call = call, .warn = raise_warnings, .context = result};
     co_merge_options options = {.rule = (co_merge_rule)(by_property ? choice - CO_MERGE_THEIRS : choice),
@@ -166,14 +174,14 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
                                 .property_rules = op_arg(call, "rule")->items,
                                 .property_rule_count = op_number(call, "rule"),
                                 .sums_assignments = op_allows(call, OP_WARN_SUM_DOUBTFUL),
-                                .operation = op_arg(call, "op-id")->id,
-                                .if_head = op_arg(call, "if-head")->id,
+                                .operation = find_arg(call, "op-id")->id,
+                                .if_head = find_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),
                                 .review = op_review_hook(&review),
                                 .refuses_similar = op_refuses(call, OP_WARN_ROWS_SIMILAR),
                                 .watch = op_watch_rows(call),
                                 .pool = op_caller(call),
-                                .dry_run = op_given(call, "dry-run")};
+                                .dry_run = find_arg(call, "dry-run")->given};
     PF_TRY(op_limit_memory(call, err));
     if (call->owns_process) {
         pf_spill_allow(true); /* for decompressed columns, and for runs that must be rebuilt */

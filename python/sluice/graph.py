@@ -234,10 +234,10 @@ class Graph:
     @classmethod
     def clone(cls, source: Path, path: Path, *, replica: bool = False, branch: str | None = None,
               depth: int | None = None, expiry: str | None = None, progress: Progress | None = None) -> Graph:
-        """Makes a read-only replica in the new directory `path`, and opens it. It requires replica=True.
+        """Makes a writable clone in the new directory `path`, and opens it. With replica=True, it is read-only.
 
         `source` is a directory, an s3:// address, or a graph's URL, whose token is the variable SLUICE_TOKEN.
-        With expiry="local", only its own gc expires history. `progress` receives the commits and bytes so far.
+        With expiry="local", only a replica's own gc expires history. `progress` receives the commits and bytes so far.
         """
         request = {"source": os.fspath(source), "replica": bool(replica), "branch": branch, "depth": depth,
                    "expiry": expiry}
@@ -758,12 +758,13 @@ class Graph:
         merged.settled = done.document.get("settled", 0)
         return merged
 
-    def _run_merge(self, name: str, on_conflict: str, pair: str | Iterable[str], rules: Mapping[str, str] | None,
-                   **request: Any) -> Operation:
+    def _run_merge(self, name: str, on_conflict: str | None, pair: str | Iterable[str],
+                   rules: Mapping[str, str] | None, **request: Any) -> Operation:
+        if on_conflict is not None:
+            request["on_conflict"] = choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value"))
         try:
             done = self._run(name, pair=[pair] if isinstance(pair, str) else list(pair) or None,
-                             rule=_rule_texts(rules) if rules else None, **request,
-                             on_conflict=choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value")))
+                             rule=_rule_texts(rules) if rules else None, **request)
         except MergeConflict as error:
             error.conflicts = []
             for each in error.report.get("conflicts", ()):
@@ -810,18 +811,48 @@ class Graph:
         """Deletes a checkpoint."""
         self._run("checkpoint_delete", name=name)
 
-    # ---- replicas ----
+    # ---- clones ----
 
-    def pull(self, *, progress: Progress | None = None) -> Document:
-        """Brings a replica up to date with its origin. The result counts the "commits", "files" and "bytes"."""
-        done = self._run("pull", progress=progress)
+    def fetch(self, *, progress: Progress | None = None) -> Document:
+        """Receives the origin's commits on the branch "origin/main". The result counts "commits", "files" and "bytes"."""
+        done = self._run("fetch", progress=progress)
         done.log_warnings("sluice.replica")
         return done.document
 
-    def remote(self, *, set_url: Path | None = None, expiry: str | None = None, detach: bool = False) -> Document:
-        """A replica's "origin", and how many commits it is "behind". The arguments change or end that link."""
-        return self._run("remote", set_url=None if set_url is None else os.fspath(set_url), expiry=expiry,
-                         detach=bool(detach)).document
+    def pull(self, *, branch: str | None = None, on_conflict: str | None = None, message: str | None = None,
+             operation: str | None = None, if_head: str | None = None, workers: int | None = None,
+             memory: int | str | None = None, progress: Progress | None = None, dry_run: bool = False,
+             pair: str | Iterable[str] = (), rules: Mapping[str, str] | None = None, strict: bool = True,
+             allow: str | Iterable[str] = (), keep_apart: bool = False) -> Document:
+        """Fetches, and merges "origin/main" into `branch` (default: main), or raises MergeConflict.
+
+        The other arguments are as for merge(), where "ours" is the clone. The result is that of fetch(), with the merge's
+        "outcome" and counts. A replica only fetches, and takes no argument but `progress`.
+        """
+        return self._run_merge("pull", on_conflict, pair, rules, branch=branch, message=message, op_id=operation,
+                               if_head=if_head, dry_run=bool(dry_run) or None, workers=workers, memory=memory,
+                               progress=progress, keep_apart=bool(keep_apart) or None,
+                               **strict_fields(strict, allow)).document
+
+    def push(self, *, branch: str | None = None, message: str | None = None, merge: bool = False,
+             on_conflict: str | None = None, workers: int | None = None, memory: int | str | None = None,
+             progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = (),
+             rules: Mapping[str, str] | None = None, strict: bool = True, allow: str | Iterable[str] = (),
+             keep_apart: bool = False) -> Document:
+        """Sends the changes of `branch` (default: main) to the origin, which merges them as one commit.
+
+        It fails if the origin has changes that the branch lacks. With merge=True it pulls first, with the arguments of
+        pull(). The result has the number of "commits" that were sent, and the id of the "origin_commit".
+        """
+        return self._run_merge("push", on_conflict, pair, rules, branch=branch, message=message, merge=bool(merge),
+                               dry_run=bool(dry_run), workers=workers, memory=memory, progress=progress,
+                               keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow)).document
+
+    def remote(self, *, branch: str | None = None, set_url: Path | None = None, expiry: str | None = None,
+               detach: bool = False) -> Document:
+        """A clone's "origin", and how many commits `branch` is "ahead" and "behind". The others change or end that link."""
+        return self._run("remote", branch=branch, set_url=None if set_url is None else os.fspath(set_url),
+                         expiry=expiry, detach=bool(detach)).document
 
     # ---- maintenance ----
 

@@ -6,16 +6,8 @@
 #include "query/graph/graph_undo.h"
 #include "query/graph/graph_unique.h"
 #include "store/format/mix.h"
+#include "store/graph/random_ids.h"
 #include "store/schema/placement.h"
-
-/* The first id for the new rows of a table, if the statement shows their ids before a commit can assign any. It lies in
- * the upper half of a late block, which commits reach only after 2^39 rows, and below 2^53, so that JSON readers keep it
- * exact. The commit refuses an id that is in use. */
-static uint64_t choose_row_id(uint64_t random)
-{
-    const uint64_t blocks = (UINT64_C(1) << 52) / ST_ROW_BLOCK, half = ST_ROW_BLOCK / 2;
-    return (blocks + random % blocks) * ST_ROW_BLOCK + half + random / blocks % (half - UINT32_MAX);
-}
 
 sluice_status qy_check_writable(const qy_graph *graph, sluice_error *err)
 {
@@ -136,8 +128,9 @@ static sluice_status create(qy_graph *graph, qy_table *table, qy_pending **ret_r
     for (uint32_t i = 0; i < type->property_count; i++)
         if (type->properties[i].default_value.present)
             PF_TRY(put_default(graph, ref, i, err));
+    /* The statement shows these ids before a commit can assign any. The commit refuses one that is in use. */
     if (qy_is_keyless(type) && table->first_id == 0)
-        table->first_id = choose_row_id(st_mix(graph->next_id ^ st_mix(table->id)));
+        table->first_id = st_choose_row_id(st_mix(graph->next_id ^ st_mix(table->id)));
     if (st_has_generated_key(type))
         PF_TRY(qy_put_cell(graph, ref, (int)type->key[0], qy_integer((int64_t)(graph->next_id++ & INT64_MAX)), err));
     return SLUICE_OK;

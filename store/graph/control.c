@@ -13,6 +13,7 @@
  * twice, and a crash leaves at worst a gap.
  */
 #include "store/graph/internal.h"
+#include "store/graph/random_ids.h"
 
 #include "platform/array.h"
 #include "platform/check.h"
@@ -356,18 +357,20 @@ done:
     return status;
 }
 
+typedef struct block_claim {
+    const st_graph *graph;
+    uint64_t *first;
+} block_claim;
+
 static sluice_status take_row_block(void *context, st_control *control, sluice_error *err)
 {
-    uint64_t *first = context;
-    if (!pf_mul_u64(control->next_row_block, ST_ROW_BLOCK, first))
-        return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the graph has run out of row ids");
-    control->next_row_block++;
-    return SLUICE_OK;
+    const block_claim *claim = context;
+    return st_control_claim_row_block(claim->graph, control, claim->first, err);
 }
 
 sluice_status st_control_take_row_block(st_graph *graph, pf_deadline deadline, uint64_t *ret_first, sluice_error *err)
 {
-    return st_control_update(graph, take_row_block, ret_first, deadline, err);
+    return st_control_update(graph, take_row_block, &(block_claim){graph, ret_first}, deadline, err);
 }
 
 typedef struct taking { /* how many are wanted, and the first of each */
@@ -390,6 +393,11 @@ sluice_status st_control_take_ids(st_graph *graph, uint64_t tables, uint64_t pro
                                   uint64_t *ret_table, uint64_t *ret_property, sluice_error *err)
 {
     taking wanted = {.tables = tables, .properties = properties};
+    if (graph->is_writable_clone) {
+        *ret_table = st_choose_schema_ids(tables);
+        *ret_property = st_choose_schema_ids(properties);
+        return SLUICE_OK;
+    }
     PF_TRY(st_control_update(graph, take_ids, &wanted, deadline, err));
     *ret_table = wanted.table;
     *ret_property = wanted.property;

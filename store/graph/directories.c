@@ -6,8 +6,8 @@
  */
 #include "store/fragment/table_files.h"
 #include "store/graph/graph.h"
+#include "store/graph/random_ids.h"
 #include "store/schema/files.h"
-#include "store/schema/grow.h"
 #include <stdlib.h>
 
 sluice_status st_table_make_folders(pf_volume *volume, uint64_t table, sluice_error *err)
@@ -27,7 +27,7 @@ static sluice_status restore_derived(void *volume, const char *name, pf_kind kin
         return SLUICE_OK;
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < schema->type_count && status == SLUICE_OK; i++)
-        if (schema->types[i].table >= ST_DERIVED_ID_FIRST)
+        if (schema->types[i].table >= ST_RANDOM_ID_FIRST)
             status = st_table_make_folders(volume, schema->types[i].table, err);
     st_schema_free(schema);
     return status;
@@ -38,8 +38,8 @@ static sluice_status complete_table(void *volume, const char *name, pf_kind kind
 {
     char *end = NULL;
     const uint64_t table = strtoull(name, &end, 10);
-    return kind == PF_KIND_FOLDER && table >= ST_DERIVED_ID_FIRST && !*end ? st_table_make_folders(volume, table, err)
-                                                                           : SLUICE_OK;
+    return kind == PF_KIND_FOLDER && table >= ST_RANDOM_ID_FIRST && !*end ? st_table_make_folders(volume, table, err)
+                                                                          : SLUICE_OK;
 }
 
 sluice_status st_graph_restore_directories(st_graph *graph, sluice_error *err)

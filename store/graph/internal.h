@@ -44,7 +44,8 @@ struct st_graph {
     pf_access access;
     pf_id id;
     st_write_mode mode;
-    bool is_clone; /* and not known to be detached */
+    bool is_clone;          /* and not known to be detached */
+    bool is_writable_clone; /* also once it is detached */
     pf_filesystem filesystem;
     pf_ledger ledger;
     st_log *control; /* opened at first use */
@@ -127,7 +128,7 @@ typedef struct st_graph_info { /* graph.json */
     pf_id id;
     int64_t created_us;
     st_write_mode mode;
-    bool is_clone; /* store/graph/remote.h */
+    bool is_clone, is_writable_clone; /* store/graph/remote.h */
 } st_graph_info;
 
 /* Is `name` an entry of a graph's folder that we make? */

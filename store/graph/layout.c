@@ -193,6 +193,7 @@ static const st_field info_fields[] = {
     ST_FIELD_U64(st_graph_info, created_us, "created"),
     ST_FIELD_WORD(st_graph_info, mode, mode_names, "mode"),
     ST_FIELD_BOOL(st_graph_info, is_clone, "clone", .presence = ST_OPTIONAL),
+    ST_FIELD_BOOL(st_graph_info, is_writable_clone, "writable", .presence = ST_OPTIONAL),
     {0},
 };
 

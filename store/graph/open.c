@@ -174,6 +174,7 @@ sluice_status st_graph_open_on(pf_volume *volume, pf_access access, st_graph **r
         PF_GOTO(status, failed, pf_sync_dir(volume, "", err));
     graph->mode = info.mode;
     graph->is_clone = info.is_clone;
+    graph->is_writable_clone = info.is_writable_clone;
     if (pf_volume_is_sim(volume))
         graph->filesystem = (pf_filesystem){.class_name = "sim", .journal = true};
     if (st_is_bucket(volume))

@@ -5,6 +5,7 @@
 #include "store/format/document.h"
 #include "store/format/fields.h"
 #include "store/graph/internal.h"
+#include <string.h>
 
 #define REMOTE_MAX 16384u
 #define LINK_BYTE  5u /* of locks/graph */
@@ -35,6 +36,7 @@ static sluice_status find_link(st_graph *graph, st_remote *ret_remote, bool *ret
                                        st_fields_decode(remote_fields, text.data, text.length, ret_remote, err), err);
     }
     pf_buffer_free(&text);
+    ret_remote->is_writable = graph->is_writable_clone;
     if (status != SLUICE_NOT_FOUND)
         return status;
     pf_error_clear(err);
@@ -48,19 +50,20 @@ sluice_status st_remote_read(st_graph *graph, st_remote *ret_remote, sluice_erro
     PF_TRY(find_link(graph, ret_remote, &found, err));
     if (found)
         return SLUICE_OK;
-    pf_fail(err, SLUICE_USAGE, "the graph is not a replica, so it has no origin");
-    pf_hint(err, "the command `clone --replica` makes one");
+    pf_fail(err, SLUICE_USAGE, "the graph is not a clone, so it has no origin");
+    pf_hint(err, "the command `clone` makes one");
     return SLUICE_USAGE;
 }
 
 sluice_status st_graph_is_replica(st_graph *graph, bool *ret_is, sluice_error *err)
 {
-    return find_link(graph, &(st_remote){0}, ret_is, err);
+    *ret_is = false;
+    return graph->is_writable_clone ? SLUICE_OK : find_link(graph, &(st_remote){0}, ret_is, err);
 }
 
 sluice_status st_replica_refuse_write(st_graph *graph, sluice_error *err)
 {
-    if (!graph->is_clone)
+    if (!graph->is_clone || graph->is_writable_clone)
         return SLUICE_OK;
     st_remote remote;
     bool found = false;
@@ -71,6 +74,24 @@ sluice_status st_replica_refuse_write(st_graph *graph, sluice_error *err)
                     "the graph is a read-only replica of %s", remote.source);
     pf_hint(err, "write to the branch %.255s of its origin, %.300s", remote.branch, remote.source);
     pf_details(err, "{\"replica\":true}");
+    return SLUICE_PERMISSION;
+}
+
+bool st_is_tracking_branch(const st_graph *graph, const char *branch)
+{
+    return graph->is_writable_clone && branch && strcmp(branch, ST_TRACKING_BRANCH) == 0;
+}
+
+sluice_status st_clone_refuse_write(st_graph *graph, const char *branch, sluice_error *err)
+{
+    bool found = false;
+    if (!st_is_tracking_branch(graph, branch))
+        return st_replica_refuse_write(graph, err);
+    PF_TRY(find_link(graph, &(st_remote){0}, &found, err));
+    if (!found)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_PERMISSION, "the branch " ST_TRACKING_BRANCH " follows the origin, so only a fetch changes it");
+    pf_hint(err, "write to another branch, and send it with the command `push`");
     return SLUICE_PERMISSION;
 }
 
@@ -85,7 +106,7 @@ sluice_status st_remote_lock(st_graph *graph, pf_deadline deadline, pf_file **re
     }
     (void)pf_close(file, NULL); /* nothing was written */
     if (status == SLUICE_LIVE_WRITER_CONTENTION) {
-        pf_fail(err, status, "another pull is writing the replica");
+        pf_fail(err, status, "another pull, fetch or push is using the clone");
         pf_hint(err, "retry when it has finished");
     }
     return status;

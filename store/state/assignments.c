@@ -119,6 +119,16 @@ static sluice_status find_line(st_graph *graph, const st_record *record, const s
     return SLUICE_OK;
 }
 
+sluice_status st_commit_find_mark(st_graph *graph, const st_record *record, const st_commit *commit,
+                                  const char **ret_line, size_t *ret_length, sluice_error *err)
+{
+    static const char *const prefixes[] = {MARK, ST_MERGE_MARK, ST_UNDO_MARK};
+    *ret_length = 0;
+    for (size_t i = 0; *ret_length == 0 && i < sizeof prefixes / sizeof *prefixes; i++)
+        PF_TRY(find_line(graph, record, commit, prefixes[i], ret_line, ret_length, err));
+    return SLUICE_OK;
+}
+
 static void add_first_values(st_assignments *found)
 {
     char digits[FILTER_TEXT + 1] = "";

@@ -19,6 +19,7 @@
 #include "store/state/manifest.h"
 
 #define ST_MERGE_MARK "increments" /* begins the line */
+#define ST_UNDO_MARK  "undo "      /* likewise (adapters/merge/base/undo_marks.c) */
 
 typedef struct st_assignments {
     uint32_t filter;
@@ -63,6 +64,10 @@ bool st_may_assign_first(const st_assignments *found, const char *property);
 /* Is this line, with its LF, the mark of the merge? */
 sluice_status st_merge_has_mark(st_graph *graph, const st_record *record, const st_commit *merge, const char *line,
                                 bool *ret_has, sluice_error *err);
+
+/* The line, with its LF, that marks a statement, a merge or an undo; otherwise *ret_length is 0. The bytes are the record's. */
+sluice_status st_commit_find_mark(st_graph *graph, const st_record *record, const st_commit *commit,
+                                  const char **ret_line, size_t *ret_length, sluice_error *err);
 
 /* What a lineage keeps of the commit. 0: nothing. */
 sluice_status st_commit_summarize(st_graph *graph, const st_record *record, const st_commit *commit, uint32_t index,

@@ -222,10 +222,10 @@ static sluice_status commit(pf_volume *volume, sluice_error *err)
     return status;
 }
 
-static sluice_status init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, bool compact, pf_id id,
+static sluice_status init_on(pf_volume *volume, st_schema *schema, st_graph_info info, bool compact,
                              const st_commit *root, pf_id *ret_graph_id, sluice_error *err)
 {
-    st_graph_info info = {.id = id, .created_us = pf_wall_us(), .mode = mode, .is_clone = root != NULL};
+    info.created_us = pf_wall_us();
     lk_lockfile *lock = NULL;
     bool there = false;
     sluice_status status;
@@ -257,12 +257,14 @@ done:
 sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mode mode, pf_id *ret_graph_id,
                                sluice_error *err)
 {
-    return init_on(volume, schema, mode, false, pf_id_new(), NULL, ret_graph_id, err);
+    return init_on(volume, schema, (st_graph_info){.id = pf_id_new(), .mode = mode}, false, NULL, ret_graph_id, err);
 }
 
-sluice_status st_graph_init_clone(pf_volume *volume, st_schema *schema, const st_commit *root, sluice_error *err)
+sluice_status st_graph_init_clone(pf_volume *volume, st_schema *schema, const st_commit *root, bool is_writable,
+                                  sluice_error *err)
 {
-    return init_on(volume, schema, ST_MODE_OPTIMISTIC, false, pf_id_new(), root, &(pf_id){0}, err);
+    const st_graph_info info = {.id = pf_id_new(), .is_clone = true, .is_writable_clone = is_writable};
+    return init_on(volume, schema, info, false, root, &(pf_id){0}, err);
 }
 
 /* ---- at a path ---- */
@@ -346,7 +348,7 @@ typedef struct bucket_init {
 static sluice_status init_once(void *context, sluice_error *err)
 {
     bucket_init *init = context;
-    return init_on(init->volume, init->schema, ST_MODE_OPTIMISTIC, true, init->id, NULL, &init->id, err);
+    return init_on(init->volume, init->schema, (st_graph_info){.id = init->id}, true, NULL, &init->id, err);
 }
 
 sluice_status st_graph_init_in_bucket(pf_volume *volume, st_schema *schema, pf_id id, sluice_error *err)
@@ -384,7 +386,7 @@ static sluice_status init_at(const char *path, st_schema *schema, st_write_mode 
     }
     sluice_status status = prepare_folder(path, true, &volume, err);
     if (status == SLUICE_OK)
-        status = init_on(volume, schema, mode, compact, id, NULL, ret_graph_id, err);
+        status = init_on(volume, schema, (st_graph_info){.id = id, .mode = mode}, compact, NULL, ret_graph_id, err);
     pf_volume_close(volume);
     return status;
 }

@@ -20,7 +20,7 @@ sluice_status st_graph_init_on(pf_volume *volume, st_schema *schema, st_write_mo
                                sluice_error *err);
 /* The same for a clone (store/graph/remote.h). The schema keeps its ids, and generation 1 has the id and time of `root`. */
 struct st_commit;
-sluice_status st_graph_init_clone(pf_volume *volume, st_schema *schema, const struct st_commit *root,
+sluice_status st_graph_init_clone(pf_volume *volume, st_schema *schema, const struct st_commit *root, bool is_writable,
                                   sluice_error *err);
 /* The folder for a graph that is copied to `path`: opened, or made; preflight as for init, and nothing else. */
 sluice_status st_folder_prepare(const char *path, pf_volume **ret_volume, sluice_error *err);

@@ -265,7 +265,7 @@ sluice_status st_opening_build_fork(st_graph *graph, const st_view *view, uint64
     PF_GOTO(status, done, start(&build, view, err));
     build.opening.incarnation = incarnation;
     build.opening.row_block = row_block;
-    build.opening.next_row = row_block;
+    build.opening.next_row = row_block > 0 ? row_block : 1;
     build.opening.fork =
         (st_fork){.incarnation = view->incarnation, .generation = view->generation, .index = view->index};
     PF_GOTO(status, done, make_pages(&build, view, err));

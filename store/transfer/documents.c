@@ -6,6 +6,8 @@
 #include "store/transfer/sender.h"
 #include <string.h>
 
+#define PUSHER_BYTES 8u
+
 const st_field st_sent_head_fields[] = {
     ST_FIELD_FORMAT("sluice-transfer/1"),
     ST_FIELD_ID(st_sent_head, graph, "graph"),
@@ -33,6 +35,8 @@ const st_field st_sent_commit_fields[] = {
     ST_FIELD_U64(st_sent_commit, commit.deleted, "deleted", .presence = ST_OPTIONAL),
     ST_FIELD_U64(st_sent_commit, commit.rejected, "rejected", .presence = ST_OPTIONAL),
     ST_FIELD_BOOL(st_sent_commit, is_whole, "whole", .presence = ST_OPTIONAL),
+    ST_FIELD_BOOL(st_sent_commit, has_push, "push", .presence = ST_OPTIONAL),
+    ST_FIELD_BOOL(st_sent_commit, has_other_push, "other_push", .presence = ST_OPTIONAL),
     {0},
 };
 
@@ -67,6 +71,22 @@ pf_sha256 st_received_request(bool is_whole)
 {
     const char *text = is_whole ? "sluice-received/1 whole" : "sluice-received/1";
     return pf_sha256_of(text, strlen(text));
+}
+
+pf_id st_push_operation(const pf_id *clone, const pf_id *commit)
+{
+    pf_id id;
+    memcpy(id.bytes, pf_sha256_of(clone->bytes, sizeof clone->bytes).bytes, PUSHER_BYTES);
+    memcpy(id.bytes + PUSHER_BYTES, pf_sha256_of(commit->bytes, sizeof commit->bytes).bytes,
+           sizeof id.bytes - PUSHER_BYTES);
+    id.bytes[6] = (uint8_t)(0x80 | (id.bytes[6] & 0x0f)); /* version 8 counts as chosen, so its receipt never expires */
+    id.bytes[8] = (uint8_t)(0x80 | (id.bytes[8] & 0x3f));
+    return id;
+}
+
+bool st_is_same_pusher(const pf_id *one, const pf_id *two)
+{
+    return !pf_id_is_nil(one) && memcmp(one->bytes, two->bytes, PUSHER_BYTES) == 0;
 }
 
 sluice_status st_sender_put_document(st_sender *sender, const char *name, const st_field *fields, const void *value,

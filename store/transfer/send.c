@@ -16,9 +16,12 @@
 #include "store/bucket/bucket.h"
 #include "store/fragment/table_files.h"
 #include "store/log/horizon.h"
+#include "store/state/assignments.h"
+#include "store/state/change.h"
 #include "store/state/lineage.h"
 #include "store/state/notes.h"
 #include "store/transfer/sender.h"
+#include <stdlib.h>
 #include <string.h>
 
 /* A response ends with the commit that reaches either bound, since the receiver holds all of it. */
@@ -182,9 +185,10 @@ static sluice_status find_since(history *branch, const st_sent_head *head, place
     if (is_dropped)
         return SLUICE_OK;
     pf_fail_for(err, SLUICE_NOT_FOUND, PF_REASON_NO_COMMIT,
-                "the origin's branch does not have the replica's last commit: it is another graph or branch, or was "
+                "the origin's branch does not have the clone's last commit: it is another graph or branch, or was "
                 "restored to an earlier state");
-    pf_hint(err, "clone it again into a new directory; the command `remote --detach` makes this replica writable");
+    pf_hint(err,
+            "clone it again into a new directory; the command `remote --detach` makes this one a graph of its own");
     return SLUICE_NOT_FOUND;
 }
 
@@ -196,14 +200,14 @@ static const char *notes_of(const st_snapshot *snapshot)
     return entry ? entry->name : ST_NOTES_FORMAT "\n";
 }
 
-static sluice_status put_commit(st_sender *sender, sluice_error *err)
+/* The frames of a commit, up to its notes. */
+static sluice_status put_commit(st_sender *sender, const st_sent_commit *sent, sluice_error *err)
 {
     const st_view *to = st_snapshot_view(sender->to);
     const char *notes = notes_of(sender->to);
     const bool has_schema =
         !sender->from || !pf_sha256_equal(&st_snapshot_view(sender->from)->schema_identity, &to->schema_identity);
-    PF_TRY(st_sender_put_document(sender, "commit", st_sent_commit_fields,
-                                  &(st_sent_commit){*sender->commit, .is_whole = !sender->from}, err));
+    PF_TRY(st_sender_put_document(sender, "commit", st_sent_commit_fields, sent, err));
     if (has_schema) {
         sender->scratch.length = 0;
         PF_TRY(st_schema_encode(to->schema, &sender->scratch, err));
@@ -211,7 +215,83 @@ static sluice_status put_commit(st_sender *sender, sluice_error *err)
     }
     if (has_schema || strcmp(notes, notes_of(sender->from)) != 0)
         PF_TRY(st_frame_put(sender->out, "notes", notes, strlen(notes), err));
-    return st_sender_put_tables(sender, err);
+    return SLUICE_OK;
+}
+
+static bool is_of_kind(const st_commit *commit, const char *kind)
+{
+    return strcmp(commit->kind, kind) == 0;
+}
+
+/* A merge asks which properties a commit has updated, and which tables it has replaced, but not for its keys. */
+static sluice_status put_changes(st_sender *sender, sluice_error *err)
+{
+    st_changes changes = {0};
+    bool is_readable = true;
+    PF_TRY(st_generation_changes(sender->graph, sender->record, sender->index, &changes, err));
+    for (uint32_t i = 0; i < changes.count; i++) {
+        st_change *set = &changes.items[i];
+        free(set->hashes);
+        free(set->runs);
+        *set = (st_change){set->table, set->space, set->unique, set->property,
+                           .whole = set->space != ST_SPACE_WHOLE_TABLE};
+        is_readable &= set->table != 0;
+    }
+    sluice_status status = SLUICE_OK;
+    sender->scratch.length = 0;
+    if (is_readable) /* otherwise the receiver names entire tables */
+        status = st_changes_encode(&changes, &(st_edit_source){0}, &sender->scratch, err);
+    st_changes_free(&changes);
+    if (status != SLUICE_OK || !is_readable)
+        return status;
+    return st_frame_put(sender->out, "changes", sender->scratch.data, sender->scratch.length, err);
+}
+
+/* What the receiver's merges need to know of a commit that is not whole. */
+static sluice_status put_evidence(st_sender *sender, sluice_error *err)
+{
+    const st_commit *commit = sender->commit;
+    const char *mark = NULL;
+    size_t length = 0;
+    PF_TRY(st_commit_find_mark(sender->graph, sender->record, commit, &mark, &length, err));
+    if (length > 0)
+        PF_TRY(st_frame_put(sender->out, "mark", mark, length, err));
+    if (is_of_kind(commit, "query") || is_of_kind(commit, "mutate") || is_of_kind(commit, "load") ||
+        is_of_kind(commit, "sync"))
+        return put_changes(sender, err);
+    return SLUICE_OK;
+}
+
+static void note_push(const st_send_request *request, const st_commit *commit, st_sent_commit *sent)
+{
+    if (!st_is_same_pusher(&request->push, &commit->operation))
+        return;
+    if (pf_id_equal(&request->push, &commit->operation))
+        sent->has_push = true;
+    else
+        sent->has_other_push = true;
+}
+
+/* Searches the commits after the receiver's head, up to `at`. A receipt outlives the metadata that gc has dropped. */
+static sluice_status note_skipped_pushes(const history *branch, place at, st_sent_commit *sent, sluice_error *err)
+{
+    const st_send_request *request = branch->request;
+    st_lineage_walk back = {0};
+    st_receipt receipt = {0};
+    bool found = false;
+    sluice_status status = st_lineage_begin(branch->graph, branch->log, at.generation, at.index, &back, err);
+    for (const st_commit *commit = NULL; status == SLUICE_OK;) {
+        status = st_lineage_next(&back, &commit, err);
+        if (!commit || pf_id_equal(&commit->id, &request->since) || commit->time_us < request->since_us)
+            break;
+        note_push(request, commit, sent);
+    }
+    st_lineage_end(&back);
+    PF_TRY(status);
+    PF_TRY(st_receipt_find(branch->graph, branch->log, &request->push, &found, &receipt, err));
+    if (found || (receipt.expired && receipt.generation > 0))
+        sent->has_push |= !is_before(at, (place){receipt.generation, receipt.index});
+    return SLUICE_OK;
 }
 
 /* Makes the state at this place sender->to, and the previous one sender->from. Each pins the generations after it. */
@@ -228,7 +308,7 @@ static sluice_status advance(st_sender *sender, const history *branch, place at,
 static bool may_erase(const st_commit *commit)
 {
     const pf_sha256 whole = st_received_request(true);
-    return strcmp(commit->kind, "purge") == 0 || pf_sha256_equal(&commit->request, &whole);
+    return is_of_kind(commit, "purge") || pf_sha256_equal(&commit->request, &whole);
 }
 
 static sluice_status send_commit(st_sender *sender, history *branch, place at, sluice_error *err)
@@ -237,12 +317,23 @@ static sluice_status send_commit(st_sender *sender, history *branch, place at, s
     PF_TRY(advance(sender, branch, at, err));
     PF_TRY(read_generation(branch, at.generation, err));
     sender->record = &branch->record;
+    sender->index = at.index;
     sender->commit = &branch->generation.commits[at.index];
+    /* Other commits give a new property an unused id. */
+    sender->may_restore = is_of_kind(sender->commit, "merge") || is_of_kind(sender->commit, "revert");
+    st_sent_commit sent = {.commit = *sender->commit};
+    note_push(branch->request, sender->commit, &sent);
+    if (!sender->from && !pf_id_is_nil(&branch->request->push))
+        PF_TRY(note_skipped_pushes(branch, at, &sent, err));
     if (may_erase(sender->commit)) { /* the receiver's own files hold erased values too */
         st_snapshot_close(sender->from);
         sender->from = NULL;
     }
-    return put_commit(sender, err);
+    sent.is_whole = !sender->from;
+    PF_TRY(put_commit(sender, &sent, err));
+    if (!sent.is_whole)
+        PF_TRY(put_evidence(sender, err));
+    return st_sender_put_tables(sender, err);
 }
 
 /* Sends the commits after `at`, and if `sends_first` that one too, whole. */
@@ -310,6 +401,30 @@ sluice_status st_send_commits(st_graph *graph, const st_send_request *request, p
     st_snapshot_close(sender.to);
     pf_buffer_free(&sender.scratch);
     forget_generation(&branch);
+    return status;
+}
+
+/* ---- a push ---- */
+
+sluice_status st_send_push(st_graph *graph, const st_push_request *request, pf_output *out, sluice_error *err)
+{
+    const st_view *to = st_snapshot_view(request->to);
+    const st_sent_commit sent = {.commit = {.id = to->head,
+                                            .kind = "merge",
+                                            .time_us = to->head_time_us,
+                                            .parents = {st_snapshot_view(request->from)->head}}};
+    st_sender sender = {.graph = graph,
+                        .out = out,
+                        .may_restore = request->may_restore,
+                        .commit = &sent.commit,
+                        .from = request->from,
+                        .to = request->to};
+    sluice_status status = put_commit(&sender, &sent, err);
+    if (status == SLUICE_OK && request->mark[0])
+        status = st_frame_put(out, "mark", request->mark, strlen(request->mark), err);
+    if (status == SLUICE_OK)
+        status = st_sender_put_tables(&sender, err);
+    pf_buffer_free(&sender.scratch);
     return status;
 }
 

@@ -10,6 +10,8 @@
  * | substitutes fragments                                | the entire list  | nothing                          |
  * | replaces the list, or has several edits              | the entire list  | the rows that differ             |
  *
+ * A push has no edits, so it sends the rows whose values differ, or in the first case all.
+ *
  * A substitution cannot be repeated, since the receiver's compaction may have merged the outgoing fragments.
  */
 #include "platform/array.h"
@@ -222,11 +224,43 @@ static sluice_status find_ids(st_snapshot *snapshot, uint64_t table, const st_ro
     return SLUICE_OK;
 }
 
+static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
+{
+    const st_diff_rows *changed = context;
+    if (change->kind != ST_INSERTED)
+        PF_TRY(st_row_set_add(changed->from, ST_PLACE(change->from.fragment, change->from.position), err));
+    if (change->kind != ST_DELETED)
+        PF_TRY(st_row_set_add(changed->to, ST_PLACE(change->to.fragment, change->to.position), err));
+    return SLUICE_OK;
+}
+
+/* Removes the rows that are equal on both sides. A clone keeps the rows of its earlier pushes in other files than its origin. */
+static sluice_status drop_equal_rows(st_sender *sender, uint64_t table, st_diff_rows *places, sluice_error *err)
+{
+    const st_diff_options options = {
+        .from_rows = places->from, .to_rows = places->to, .by_id = true, .without_keys = true};
+    st_diff_rows changed = {0};
+    sluice_status status;
+    if (st_row_set_count(places->from) == 0 || st_row_set_count(places->to) == 0)
+        return SLUICE_OK;
+    PF_GOTO(status, done, st_row_set_new(&changed.from, err));
+    PF_GOTO(status, done, st_row_set_new(&changed.to, err));
+    status = st_diff_table_with(sender->from, sender->to, table, &options, note_change, &changed, err);
+done:
+    st_diff_rows_free(places);
+    *places = changed;
+    return status;
+}
+
 static sluice_status put_difference(st_sender *sender, const st_type_def *type, sluice_error *err)
 {
     st_diff_rows places = {0}, ids = {0};
     sluice_status status;
     PF_GOTO(status, done, st_diff_candidates(sender->from, sender->to, type->table, &places, err));
+    if (!sender->record)
+        PF_GOTO(status, done, drop_equal_rows(sender, type->table, &places, err));
+    if (st_row_set_count(places.from) + st_row_set_count(places.to) == 0)
+        goto done;
     PF_GOTO(status, done, find_ids(sender->from, type->table, places.from, &ids.from, err));
     PF_GOTO(status, done, find_ids(sender->to, type->table, places.to, &ids.to, err));
     PF_GOTO(status, done, put_table(sender, (st_sent_table){.table = type->table}, err));
@@ -273,22 +307,38 @@ static bool has_same_uniques(const st_type_def *older, const st_type_def *newer)
     return same;
 }
 
-/* Does any set of files with the parent's rows stay right under the commit's schema? A merge or revert may bring back a dropped
- * property, whose values depend on which files still have its column. Other commits give a new property an unused id. */
+static bool has_same_endpoints(const st_schema *before, const st_type_def *older, const st_schema *after,
+                               const st_type_def *newer)
+{
+    if (!older->edge || !newer->edge)
+        return older->edge == newer->edge;
+    return older->identity == newer->identity && before->types[older->from].table == after->types[newer->from].table &&
+           before->types[older->to].table == after->types[newer->to].table;
+}
+
+bool st_transfer_keeps_files(const st_schema *before, const st_schema *after, const st_type_def *newer)
+{
+    const st_type_def *older = st_schema_find_table(before, newer->table);
+    bool keeps = older && has_same_endpoints(before, older, after, newer) &&
+                 st_type_same_key(before, older, after, newer) && has_same_uniques(older, newer);
+    for (uint32_t i = 0; keeps && i < newer->property_count; i++) {
+        const st_property *property = &newer->properties[i];
+        const int at = st_type_find_property_id(older, property->id);
+        if (at >= 0)
+            keeps = older->properties[at].type == property->type && has_same_initial(&older->properties[at], property);
+    }
+    return keeps;
+}
+
+/* Does any set of files with the parent's rows stay right under the commit's schema? The values of a property that comes back
+ * depend on which files still have its column. */
 static bool keeps_files_valid(const st_sender *sender, const st_type_def *newer)
 {
     const st_schema *before = st_snapshot_view(sender->from)->schema, *after = st_snapshot_view(sender->to)->schema;
     const st_type_def *older = st_schema_find_table(before, newer->table);
-    const bool may_restore = strcmp(sender->commit->kind, "merge") == 0 || strcmp(sender->commit->kind, "revert") == 0;
-    bool keeps = older && st_type_same_key(before, older, after, newer) && has_same_uniques(older, newer);
-    for (uint32_t i = 0; keeps && i < newer->property_count; i++) {
-        const st_property *property = &newer->properties[i];
-        const int at = st_type_find_property_id(older, property->id);
-        if (at < 0)
-            keeps = !may_restore;
-        else
-            keeps = older->properties[at].type == property->type && has_same_initial(&older->properties[at], property);
-    }
+    bool keeps = st_transfer_keeps_files(before, after, newer);
+    for (uint32_t i = 0; keeps && sender->may_restore && i < newer->property_count; i++)
+        keeps = st_type_find_property_id(older, newer->properties[i].id) >= 0;
     return keeps;
 }
 
@@ -297,6 +347,8 @@ static sluice_status put_edited(st_sender *sender, const st_type_def *type, slui
     const st_commit_edit *named = NULL;
     uint32_t count = 0;
     st_edit edit = {0};
+    if (!sender->record)
+        return put_difference(sender, type, err);
     for (uint32_t i = 0; i < sender->commit->edit_count; i++)
         if (sender->commit->edits[i].table == type->table && count++ == 0)
             named = &sender->commit->edits[i];

@@ -10,9 +10,11 @@ typedef struct st_sender {
     st_graph *graph;
     pf_output *out;
     bool sends_files;
+    bool may_restore; /* a property that the commit adds may have a column in the receiver's files */
     pf_buffer scratch;
     /* The commit that is being sent, and the states around it. `from` is NULL if the commit is whole. */
-    const st_record *record;
+    const st_record *record; /* NULL for a push */
+    uint32_t index;
     const st_commit *commit;
     st_snapshot *from, *to;
 } st_sender;

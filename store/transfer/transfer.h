@@ -1,5 +1,5 @@
 /*
- * Sending the commits of a branch to a clone (docs/internals/replicas.md). The sender only reads, and keeps nothing for its clones.
+ * Sending the commits of a branch to a clone, and the rows of a push to its origin (docs/internals/replicas.md). The sender only reads, and keeps nothing for its clones.
  *
  * A response is a stream of frames (frames.h). Those marked * may repeat, and those marked ? may be absent:
  *
@@ -7,6 +7,8 @@
  *   commit *              st_sent_commit
  *     schema ?            its document, if it has changed or the commit is whole
  *     notes ?             all of them, if they or the schema have changed, or the commit is whole
+ *     mark ?              the line of its trailer that merges read (store/state/assignments.h)
+ *     changes ?           its change set without keys, if that names the updated properties
  *     table *             st_sent_table
  *       delete ?          row ids, as a deletion set
  *       add *             st_edit_add, by st_sent_add_fields
@@ -15,6 +17,8 @@
  *
  * Each graph compacts its tables by itself, so a table's frames assume only that the receiver has the parent's live rows
  * and row ids. A *whole* commit assumes nothing, and replaces all tables. Files are only named, and st_send_files sends them.
+ *
+ * A push is one commit in these frames, without a head and without files. It stands for all that the clone has done since its parent.
  *
  * Invariants:
  *   1. Only acknowledged commits are sent, in the order of the branch's history.
@@ -41,6 +45,9 @@ typedef struct st_sent_head {
 typedef struct st_sent_commit {
     st_commit commit; /* its id, kind, actor, message, time, second parent and counts */
     bool is_whole;
+    /* Of this commit, and of the expired ones that it stands for: */
+    bool has_push;       /* one is the push that the request names */
+    bool has_other_push; /* one is another push of the same clone */
 } st_sent_commit;
 
 typedef struct st_sent_table {
@@ -54,12 +61,17 @@ extern const st_field st_sent_head_fields[], st_sent_commit_fields[], st_sent_ta
 /* The request digest under which a receiver stores a commit. It tells the receiver's own clones that the commit was whole. */
 pf_sha256 st_received_request(bool is_whole);
 
+/* The operation id under which an origin merges this commit of this clone. Its first half depends only on the clone. */
+pf_id st_push_operation(const pf_id *clone, const pf_id *commit);
+bool st_is_same_pusher(const pf_id *one, const pf_id *two);
+
 typedef struct st_send_request {
     const char *branch;
     /* The receiver's head. If it is nil, or has expired, a whole commit is sent first. */
     pf_id since;
     int64_t since_us;
     pf_id graph;      /* from which the receiver has that commit */
+    pf_id push;       /* of a writable clone: st_push_operation of its pending push, or else of a nil commit */
     uint64_t depth;   /* without `since`: so many of the newest commits; 0: all that are retained */
     bool only_counts; /* the response is just the head */
     bool sends_files; /* the receiver may read every stored byte */
@@ -70,5 +82,15 @@ typedef struct st_send_request {
 sluice_status st_send_commits(st_graph *graph, const st_send_request *request, pf_output *out, sluice_error *err);
 /* A frame for each of these paths of table files, in order. READ_SET_CHANGED if one is gone. */
 sluice_status st_send_files(st_graph *graph, const char *const *paths, size_t count, pf_output *out, sluice_error *err);
+
+typedef struct st_push_request {
+    st_snapshot *from, *to; /* a commit of the origin, and one that has it in its history */
+    const char *mark;       /* of the commits between them, as of a merge; may be empty */
+    bool may_restore;       /* the origin's files may hold a property that `to` adds, so such a table is sent in full */
+} st_push_request;
+sluice_status st_send_push(st_graph *graph, const st_push_request *request, pf_output *out, sluice_error *err);
+/* Do all files with the rows of this table stay right under the newer schema, provided that they have no column of an added
+ * property? If not, a transfer replaces the table. */
+bool st_transfer_keeps_files(const st_schema *before, const st_schema *after, const st_type_def *newer);
 
 #endif

@@ -236,8 +236,9 @@ static void an_intent_of_each_adapter_is_read_and_written_as_it_was(void **state
     uint32_t count = ad_registry.count;
     const co_adapter *const *adapters = ad_registry.adapters;
     for (uint32_t i = 0; i < count; i++)
-        if (adapters[i] != &ad_purge && adapters[i] != &ad_notes &&
-            adapters[i] != &ad_receive) /* which never write one */
+        /* The first three never write one, and tests/compat/freeze_clone.py records that of a push. */
+        if (adapters[i] != &ad_purge && adapters[i] != &ad_notes && adapters[i] != &ad_receive &&
+            adapters[i] != &ad_push)
             check_intent(adapters[i]->kind, adapters[i]->kind);
 }
 

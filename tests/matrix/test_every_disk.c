@@ -133,7 +133,8 @@ static void every_adapter_and_every_control_operation_is_an_act(void **state)
         note_act(&base, act, &all);
     }
     for (uint32_t i = 0; i < count; i++)
-        if (!adapters[i]->receives) /* which needs two graphs: tests/replica/test_replica_crash.c */
+        if (!adapters[i]->receives &&
+            adapters[i] != &ad_push) /* which need two graphs: tests/replica/test_replica_crash.c */
             expect_kind(&all, adapters[i]->kind);
     for (size_t i = 0; i < sizeof receipts / sizeof receipts[0]; i++)
         expect_kind(&all, receipts[i]);

@@ -19,6 +19,9 @@ SHARED = ("commit", "kind", "actor", "time", "message", "inserted", "updated", "
 READER = {"SLUICE_TOKEN": "reader"}  # may run a backup
 LIMITED = {"SLUICE_TOKEN": "limited"}  # reads only `main` and `side`
 SIDE_ONLY = {"SLUICE_TOKEN": "side-only"}
+WRITER = {"SLUICE_TOKEN": "writer"}
+SIDE_WRITER = {"SLUICE_TOKEN": "side-writer"}  # reads and writes only `side`
+ADMIN = {"SLUICE_TOKEN": "admin"}
 
 
 class ReplicaTest(ApiTest):  # type: ignore[misc]
@@ -33,7 +36,9 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
         """Returns the graph's URL."""
         tokens = [
             entry("reader", "read"),
+            entry("writer", "write"),
             entry("admin", "admin"),
+            {**entry("side-writer", "write"), "branches": ["side"]},
             {**entry("limited", "read"), "branches": ["main", "side"]},
             {**entry("side-only", "read"), "branches": ["side"]},
         ]
@@ -60,6 +65,18 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
 
     def pull(self, replica: str = "R", **options: Any) -> Any:
         return self.done("pull", replica, "--json", **options).document
+
+    def push(self, clone: str = "A", *words: str, **options: Any) -> Any:
+        return self.done("push", clone, *words, "--json", **options).document
+
+    def failure(self, *words: str, **options: Any) -> Any:
+        """The error of a command that must fail."""
+        result = self.run_program(*words, "--json", **options)
+        self.assertGreater(result.code, 0, (words, result.out, result.err))
+        return result.error
+
+    def branches(self, graph: str = "G") -> list[str]:
+        return sorted(branch["name"] for branch in self.done("branch", "list", graph, "--json").lines)
 
     def log(self, graph: str, *words: str) -> list[Any]:
         commits = self.done("log", graph, "--json", *words).lines

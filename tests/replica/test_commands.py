@@ -25,7 +25,7 @@ class Commands(ReplicaTest):
         return str(self.run_program(*words, "--json").error["code"])
 
     def test_requests_that_cannot_be_met_leave_nothing(self) -> None:
-        self.assertIn("add --replica", self.refused(2, "clone", "G", "R").err)
+        self.assertIn("only for a replica", self.refused(2, "clone", "G", "R", "--expiry", "local").err)
         self.assertIn(
             "set SLUICE_TOKEN", self.refused(2, "clone", "http://u:secret@127.0.0.1:1/G", "R", "--replica").err
         )
@@ -39,7 +39,7 @@ class Commands(ReplicaTest):
             self.assertEqual(self.code_of("clone", *words, "--replica"), code, words)
         self.assertEqual([name for name in os.listdir(self.folder) if "R" in name], [])
         for command in "pull", "remote":
-            self.assertIn("not a replica", self.refused(2, command, "G").err)
+            self.assertIn("not a clone", self.refused(2, command, "G").err)
 
     def test_the_directory_has_the_name_of_the_source_by_default(self) -> None:
         os.mkdir(self.path("far"))
@@ -185,7 +185,7 @@ class Commands(ReplicaTest):
         shutil.rmtree(self.path("G"))
         os.rename(self.path("earlier"), self.path("G"))
         self.insert(2000)
-        self.assertIn("does not have the replica's last commit", self.run_program("pull", "R").err)
+        self.assertIn("does not have the clone's last commit", self.run_program("pull", "R").err)
         self.assertEqual(self.state("R"), before)
 
     def test_a_damaged_file_of_the_origin_is_not_committed(self) -> None:

@@ -1,6 +1,9 @@
-/* A pull and a change of the link on a simulated disk, with a kill, a power loss or an error at any call. */
+/* A pull, a push and a change of the link on a simulated disk, with a kill, a power loss or an error at any call. */
+#include "adapters/merge/exchange.h"
+#include "adapters/push/push.h"
 #include "adapters/receive/receive.h"
 #include "adapters/registry.h"
+#include "coord/control/checkpoint.h"
 #include "coord/gc/gc.h"
 #include "ops/cypher/statement.h"
 #include "ops/operation.h"
@@ -249,9 +252,121 @@ static void a_link_survives_an_event_at_any_call(void **state)
     }
 }
 
+/* The steps of ops/remote/push.c, whose origin is a path. */
+static sluice_status push(world *all, st_graph *clone, sluice_error *error)
+{
+    const st_remote link = {.branch = "main", .graph = all->link.graph, .is_writable = true};
+    const co_checkpoint_request checkpoint = {.name = CO_PUSH_CHECKPOINT, .operation = pf_id_new_operation()};
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    st_snapshot *base = NULL, *head = NULL;
+    pf_output *out = NULL;
+    pf_buffer frames = {0};
+    co_merge_result result = {0};
+    co_pull_report report;
+    co_lead lead;
+    sluice_status status;
+    PF_TRY(co_pull(clone, &link, &all->transport, &report, error));
+    PF_GOTO(status, done, st_snapshot_open(clone, ST_TRACKING_BRANCH, NULL, &base, error));
+    PF_GOTO(status, done, st_snapshot_open(clone, NULL, NULL, &head, error));
+    PF_GOTO(status, done, co_measure_lead(head, base, &lead, error));
+    if (lead.commits == 0)
+        goto done;
+    if (pf_id_is_nil(&report.pending_push))
+        PF_GOTO(status, done, co_checkpoint_create(clone, &checkpoint, &(co_checkpoint_receipt){0}, error));
+    PF_GOTO(status, done, pf_output_open_sink(append, &frames, &out, error));
+    PF_GOTO(status, done, st_send_push(clone, &(st_push_request){base, head, .mark = ""}, out, error));
+    PF_GOTO(status, done, pf_output_flush(out, error));
+    const co_merge_options options = {
+        .into = "main", .operation = st_push_operation(st_graph_id(clone), &st_snapshot_view(head)->head)};
+    PF_GOTO(status, done,
+            co_accept_push(all->origin, &(co_push){.frames = {frames.data, frames.length}}, &options, &executor,
+                           &result, error));
+    status = co_pull(clone, &link, &all->transport, &report, error);
+done:
+    co_merge_result_free(&result);
+    pf_output_discard(out);
+    pf_buffer_free(&frames);
+    st_snapshot_close(base);
+    st_snapshot_close(head);
+    return status;
+}
+
+static sluice_status count_branch(void *count, const char *name, uint64_t incarnation, sluice_error *error)
+{
+    (void)name, (void)incarnation, (void)error;
+    ++*(unsigned *)count;
+    return SLUICE_OK;
+}
+
+/* The fault strikes the origin's disk, or else the clone's. */
+static bool interrupt_push(const world *all, pf_sim_disk *clone_disk, bool at_origin, uint64_t call, event kind)
+{
+    static const char counts[] = "MATCH (p:P {id: 1}) RETURN p.n, COUNT { (p)-[:PUSHED]->() }";
+    world copy = *all;
+    pf_sim_disk *disk = NULL;
+    unsigned branches = 0;
+    copy.transport.context = &copy;
+    ASSERT_OK(pf_sim_disk_clone(all->origin_disk, call, &copy.origin_disk, &err));
+    ASSERT_OK(pf_sim_disk_clone(clone_disk, call, &disk, &err));
+    copy.origin = open_graph(copy.origin_disk);
+    st_graph *clone = open_graph(disk);
+    char *expected = query(clone, counts, NULL);
+    pf_volume *volume = st_graph_volume(at_origin ? copy.origin : clone);
+    const uint64_t start = pf_sim_calls(volume);
+    schedule_fault(volume, call, kind);
+    const sluice_status status = push(&copy, clone, &err);
+    const bool reached = pf_sim_calls(volume) - start >= call;
+    assert_true(status == SLUICE_OK || reached);
+    st_graph_close(clone);
+    st_graph_close(copy.origin);
+
+    copy.origin = open_graph(copy.origin_disk);
+    clone = open_graph(disk);
+    ASSERT_OK(push(&copy, clone, &err));
+    st_graph_close(copy.origin);
+    pf_sim_power_loss(copy.origin_disk, PF_SIM_RANDOM);
+    copy.origin = open_graph(copy.origin_disk);
+    char *found = query(copy.origin, counts, NULL);
+    assert_string_equal(found, expected);
+    ASSERT_OK(st_graph_verify(copy.origin, true, fail_test, NULL, &(uint64_t){0}, &err));
+    ASSERT_OK(st_graph_verify(clone, true, fail_test, NULL, &(uint64_t){0}, &err));
+    free(query(copy.origin, "CREATE (:Q)", NULL)); /* which completes a deletion that the merge has left to recovery */
+    ASSERT_OK(st_ref_list(copy.origin, count_branch, &branches, &err));
+    assert_in_range(branches, 1, kind == FAIL ? 2 : 1);
+    free(found);
+    free(expected);
+    st_graph_close(clone);
+    st_graph_close(copy.origin);
+    pf_sim_disk_free(disk);
+    pf_sim_disk_free(copy.origin_disk);
+    return reached;
+}
+
+static void a_push_survives_an_event_at_any_call(void **state)
+{
+    world *all = *state;
+    const uint64_t step = getenv("SLUICE_LONG") ? 1 : 41;
+    st_remote link = all->link;
+    pf_sim_disk *disk = NULL;
+    link.is_writable = all->sends_files = true;
+    ASSERT_OK(pf_sim_disk_new(3, &disk, &err));
+    ASSERT_OK(co_clone(new_actor(disk), &link, 1, &all->transport, &(co_pull_report){0}, &err));
+    st_graph *clone = open_graph(disk);
+    free(query(clone, "MATCH (p:P {id: 1}) SET p.n = p.n + 1 CREATE (p)-[:PUSHED]->(p)", NULL));
+    st_graph_close(clone);
+    for (unsigned round = 0; round < 2 * EVENTS; round++) {
+        uint64_t call = 1 + 5 * round % step;
+        while (interrupt_push(all, disk, round < EVENTS, call, (event)(round % EVENTS)))
+            call += step;
+        assert_in_range(call, 50, 3000);
+    }
+    pf_sim_disk_free(disk);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(a_pull_survives_an_event_at_any_call),
+                                       cmocka_unit_test(a_push_survives_an_event_at_any_call),
                                        cmocka_unit_test(a_link_survives_an_event_at_any_call)};
     return cmocka_run_group_tests(tests, make_world, free_world);
 }

@@ -157,7 +157,7 @@ class Described(ApiTest):
         self.components = closed(document["components"])
         self.routes = {route["operationId"]: (verb.upper(), path, route)
                        for path, verbs in document["paths"].items() for verb, route in verbs.items()}
-        self.unseen = set(self.routes) - {"copy", "commits", "files"}  # which return bytes
+        self.unseen = set(self.routes) - {"copy", "commits", "files", "accept"}  # which return or take bytes
         for request in REQUESTS:
             with self.subTest(request[:2]):
                 self.check(*request)

@@ -25,6 +25,7 @@ VALID = {
     **dict.fromkeys(("load", "import", "infer"), ({**OWN, "type": "P"}, "id\n")),
     **dict.fromkeys(("schema_plan", "schema_apply"), (OWN, SCHEMA_TEXT)),
     "commits": (OWN, None),
+    "accept": ({**OWN, "type": "rows"}, "rows"),
     "parts_begin": (OWN, None),
     "parts_stage": ({**LOAD, "type": "P"}, "id\n"),
     "parts_commit": ({**LOAD, "op_id": "o"}, None),

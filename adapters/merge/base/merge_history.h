@@ -26,6 +26,10 @@ typedef sluice_status mrg_commit_fn(void *context, const st_reach *place, const 
 sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_history *other, mrg_commit_fn *each,
                                 void *context, bool *has_gaps, sluice_error *err);
 
+/* Sets *has_removed if the merge has brought commits that `other` lacks, from a branch that gc has removed. */
+sluice_status mrg_seek_removed_branch(st_graph *graph, const st_commit *merge, const st_history *other,
+                                      bool *has_removed, sluice_error *err);
+
 typedef PF_ARRAY(st_reach) mrg_commits;
 /* Appends the parent of each revert of the source, or else the target. */
 sluice_status mrg_find_reverted(mrg_job *job, bool source, mrg_commits *parents, sluice_error *err);

@@ -206,6 +206,18 @@ sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_hi
     return SLUICE_OK;
 }
 
+sluice_status mrg_seek_removed_branch(st_graph *graph, const st_commit *merge, const st_history *other,
+                                      bool *has_removed, sluice_error *err)
+{
+    for (uint32_t i = 0; i < merge->merged_count && !*has_removed; i++) {
+        bool exists = true;
+        if (!st_history_has(other, &merge->merged[i]))
+            PF_TRY(mrg_log_exists(graph, merge->merged[i].incarnation, &exists, err));
+        *has_removed = !exists;
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status search_side(search *s, bool source, sluice_error *err)
 {
     mrg_job *job = s->job;

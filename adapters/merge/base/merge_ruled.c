@@ -7,8 +7,10 @@
  * Invariant: stored rules are those of the target before the merge. So a branch cannot decide its own merge. Only main's
  * rules apply as they arrive: a branch that is older than a rule `sum` would otherwise lose counts when it catches up.
  * For the same reason, main's rules `sum` also apply between two other branches that have never had a rule for the property.
+ * A clone's tracking branch counts as main.
  */
 #include "adapters/merge/base/merge_ruled.h"
+#include "store/graph/remote.h"
 #include "store/labels/extra_scan.h"
 
 /* ---- the rules of a plan ---- */
@@ -75,6 +77,12 @@ static bool predates_rule(const mrg_job *job, const char *property)
     return !has_rule_for(&st_snapshot_view(job->write->base)->schema->merge_rules, property);
 }
 
+static bool is_from_main(const mrg_job *job)
+{
+    return job->source_incarnation == ST_MAIN_INCARNATION ||
+           (!job->options->undo && st_is_tracking_branch(job->graph, job->options->source));
+}
+
 static sluice_status inherit_sums(mrg_job *job, const st_schema *merged, sluice_error *err)
 {
     st_snapshot *trunk = NULL;
@@ -108,11 +116,11 @@ sluice_status mrg_find_rules(mrg_job *job, sluice_error *err)
         st_property_rules_free(&by_side[side]);
     }
     PF_TRY(status);
-    const st_schema *stored = job->source_incarnation == ST_MAIN_INCARNATION ? merged : target;
+    const st_schema *stored = is_from_main(job) ? merged : target;
     job->result->has_rules = job->options->property_rule_count > 0 || stored->merge_rules.count > 0;
     PF_TRY(st_property_rules_follow(&stored->merge_rules, stored, merged, &job->rules[MRG_STORED], err));
-    const bool bypasses_main = !job->options->undo && job->source_incarnation != ST_MAIN_INCARNATION &&
-                               job->target.incarnation != ST_MAIN_INCARNATION;
+    const bool bypasses_main =
+        !job->options->undo && !is_from_main(job) && job->target.incarnation != ST_MAIN_INCARNATION;
     return bypasses_main && job->base_count > 0 ? inherit_sums(job, merged, err) : SLUICE_OK;
 }
 
@@ -127,7 +135,7 @@ sluice_status mrg_warn_of_rules(mrg_job *job, sluice_error *err)
 {
     const st_schema *merged = job->takes_schema ? st_snapshot_view(job->source.snapshot)->schema : mrg_schema(job);
     static const char text[] = "the merge changes the target's merge rules, for later merges; `schema show` lists them";
-    if (job->source_incarnation == ST_MAIN_INCARNATION)
+    if (is_from_main(job))
         return SLUICE_OK;
     return st_property_rules_equal(&st_snapshot_view(job->write->base)->schema->merge_rules, &merged->merge_rules)
                ? SLUICE_OK

@@ -7,12 +7,13 @@
  */
 #include "adapters/merge/base/undo_marks.h"
 #include "store/log/horizon.h"
+#include "store/state/assignments.h"
 #include "store/state/trailer.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define MARK       "undo "
+#define MARK       ST_UNDO_MARK
 #define MARK_BYTES (sizeof MARK - 1 + PF_ID_TEXT - 1)
 
 sluice_status mrg_mark_undo(co_write *write, const pf_id *undone, sluice_error *err)

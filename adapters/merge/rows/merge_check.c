@@ -246,6 +246,10 @@ static sluice_status judge_groups(mrg_job *job, limit *rule, const st_row_set *s
 static sluice_status check_limit(mrg_job *job, mrg_table *table, st_join_side changed, uint64_t most,
                                  const char *before, const char *after, sluice_error *err)
 {
+    static const co_conflict_kind kinds[] = {[ST_RUN_KEY] = CO_CONFLICT_INSERT,
+                                             [ST_RUN_FROM] = CO_CONFLICT_CARDINALITY,
+                                             [ST_RUN_TO] = CO_CONFLICT_CARDINALITY,
+                                             [ST_RUN_UNIQUE] = CO_CONFLICT_UNIQUE};
     const bool unique = changed.use == ST_RUN_UNIQUE;
     /* Neither side has vouched for a limit of the other's schema, nor for a tuple in a combined row. */
     const bool narrow = narrows(job, changed.rows) && !job->source.cast && !(unique && table->combines);
@@ -260,7 +264,7 @@ static sluice_status check_limit(mrg_job *job, mrg_table *table, st_join_side ch
     }
     PF_GOTO(status, done, judge_groups(job, &rule, narrow ? suspects : changed.rows, err));
     changed.rows = rule.excess;
-    status = report_all(job, unique ? CO_CONFLICT_UNIQUE : CO_CONFLICT_CARDINALITY, changed, before, after, err);
+    status = report_all(job, kinds[changed.use], changed, before, after, err);
 done:
     st_row_set_free(suspects);
     st_row_set_free(rule.excess);
@@ -280,40 +284,50 @@ static sluice_status check_cardinality(mrg_job *job, mrg_table *edges, st_join_s
     return check_limit(job, edges, inserted, most, before, after, err);
 }
 
+static sluice_status check_new_edges(mrg_job *job, mrg_table *table, const st_row_set *rows, sluice_error *err)
+{
+    for (st_run_use end = ST_RUN_FROM; end <= ST_RUN_TO && st_row_set_count(rows) > 0; end++)
+        PF_TRY(check_endpoint(job, table, (st_join_side){table->merged, rows, end, 0}, err));
+    for (st_run_use end = ST_RUN_FROM; end <= ST_RUN_TO && st_row_set_count(rows) > 0; end++)
+        PF_TRY(check_cardinality(job, table, (st_join_side){table->merged, rows, end, 0}, err));
+    return SLUICE_OK;
+}
+
+static sluice_status check_old_nodes(mrg_job *job, mrg_table *table, const st_row_set *rows, sluice_error *err)
+{
+    const st_join_side deleted = {table->target, rows, ST_RUN_KEY, 0};
+    for (uint32_t i = 0; i < job->table_count && st_row_set_count(rows) > 0; i++)
+        PF_TRY(check_deleted(job, table, deleted, &job->tables[i], err));
+    return SLUICE_OK;
+}
+
 static sluice_status check_edges(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     st_row_set *rows = NULL;
-    sluice_status status;
-    if (table->type->edge) {
-        PF_GOTO(status, done, mrg_new_rows(table, NULL, 0, &rows, err));
-        for (st_run_use end = ST_RUN_FROM; end <= ST_RUN_TO && st_row_set_count(rows) > 0; end++)
-            PF_GOTO(status, done, check_endpoint(job, table, (st_join_side){table->merged, rows, end, 0}, err));
-        for (st_run_use end = ST_RUN_FROM; end <= ST_RUN_TO && st_row_set_count(rows) > 0; end++)
-            PF_GOTO(status, done, check_cardinality(job, table, (st_join_side){table->merged, rows, end, 0}, err));
-    } else {
-        PF_GOTO(status, done, mrg_old_rows(table, NULL, 0, &rows, err));
-        const st_join_side deleted = {table->target, rows, ST_RUN_KEY, 0};
-        for (uint32_t i = 0; i < job->table_count && st_row_set_count(rows) > 0; i++)
-            PF_GOTO(status, done, check_deleted(job, table, deleted, &job->tables[i], err));
-    }
-done:
+    sluice_status status = (table->type->edge ? mrg_new_rows : mrg_old_rows)(table, NULL, 0, &rows, err);
+    if (status == SLUICE_OK)
+        status = (table->type->edge ? check_new_edges : check_old_nodes)(job, table, rows, err);
     st_row_set_free(rows);
     return status;
 }
 
 /* ---- values ---- */
 
+static sluice_status check_tuples(mrg_job *job, mrg_table *table, const st_unique *unique, const st_row_set *rows,
+                                  sluice_error *err)
+{
+    char text[TEXT_ROOM];
+    (void)snprintf(text, sizeof text, "column %s: the unique value is taken",
+                   table->type->properties[unique->properties[0]].name);
+    return check_limit(job, table, (st_join_side){table->merged, rows, ST_RUN_UNIQUE, unique->id}, 1, text, NULL, err);
+}
+
 static sluice_status check_unique(mrg_job *job, mrg_table *table, const st_unique *unique, sluice_error *err)
 {
     st_row_set *rows = NULL;
-    char text[TEXT_ROOM];
-    sluice_status status;
-    PF_GOTO(status, done, mrg_new_rows(table, unique->properties, unique->count, &rows, err));
-    const st_join_side tuples = {table->merged, rows, ST_RUN_UNIQUE, unique->id};
-    (void)snprintf(text, sizeof text, "column %s: the unique value is taken",
-                   table->type->properties[unique->properties[0]].name);
-    status = check_limit(job, table, tuples, 1, text, NULL, err);
-done:
+    sluice_status status = mrg_new_rows(table, unique->properties, unique->count, &rows, err);
+    if (status == SLUICE_OK)
+        status = check_tuples(job, table, unique, rows, err);
     st_row_set_free(rows);
     return status;
 }
@@ -403,4 +417,18 @@ sluice_status mrg_check_rows(mrg_job *job, sluice_error *err)
                 PF_TRY(check_unique(job, table, &table->type->uniques[i], err));
     }
     return check_labels(job, err);
+}
+
+sluice_status mrg_check_places(mrg_job *job, mrg_table *table, const st_row_set *added, const st_row_set *removed,
+                               sluice_error *err)
+{
+    const st_type_def *type = table->type;
+    PF_ASSERT(job->base_count == 0); /* so nothing is narrowed */
+    if (!mrg_is_keyless(type))
+        PF_TRY(check_limit(job, table, (st_join_side){table->merged, added, ST_RUN_KEY, 0}, 1, "the key is taken", NULL,
+                           err));
+    for (uint32_t i = 0; i < type->unique_count; i++)
+        if (!type->uniques[i].lookup)
+            PF_TRY(check_tuples(job, table, &type->uniques[i], added, err));
+    return type->edge ? check_new_edges(job, table, added, err) : check_old_nodes(job, table, removed, err);
 }

@@ -427,19 +427,9 @@ static sluice_status is_unmarked_merge(const mrg_job *job, const st_record *reco
     return SLUICE_OK;
 }
 
-/* Sets *has_removed if gc has removed a branch that the merge has brought. */
-static sluice_status seek_removed_branch(st_graph *graph, const st_commit *merge, bool *has_removed, sluice_error *err)
-{
-    for (uint32_t i = 0; i < merge->merged_count && !*has_removed; i++) {
-        bool exists = false;
-        PF_TRY(mrg_log_exists(graph, merge->merged[i].incarnation, &exists, err));
-        *has_removed = !exists;
-    }
-    return SLUICE_OK;
-}
-
 typedef struct new_commits { /* of the planned merge */
     mrg_job *job;
+    const st_history *target;
     bool states_values, may_set_counter;
 } new_commits;
 
@@ -456,7 +446,7 @@ static sluice_status judge_new_commit(void *context, const st_reach *place, cons
     }
     PF_TRY(is_unmarked_merge(all->job, record, commit, &is_unmarked, err));
     if (is_unmarked)
-        PF_TRY(seek_removed_branch(all->job->graph, commit, &all->may_set_counter, err));
+        PF_TRY(mrg_seek_removed_branch(all->job->graph, commit, all->target, &all->may_set_counter, err));
     else if (commit->merged_count > 0) /* its mark may hold only for these counters */
         all->states_values = true;
     *stop = all->may_set_counter;
@@ -465,7 +455,7 @@ static sluice_status judge_new_commit(void *context, const st_reach *place, cons
 
 sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice_error *err)
 {
-    new_commits all = {.job = job};
+    new_commits all = {.job = job, .target = target};
     char mark[MARK_BYTES];
     if (!is_named_by_sum(job, NULL))
         return SLUICE_OK;
@@ -480,6 +470,7 @@ sluice_status mrg_mark_increments(mrg_job *job, const st_history *target, sluice
 typedef struct doubt { /* about the commits that only one side has */
     mrg_job *job;
     const counter *counter;
+    const st_history *other;
     bool has_expired;
     bool has_unmarked_merge; /* that has edited the counter's table */
     bool has_deletion;       /* by a commit that has edited that table */
@@ -506,7 +497,7 @@ static sluice_status judge_merge(doubt *found, const st_record *record, const st
     if (!is_unmarked)
         return SLUICE_OK;
     found->has_unmarked_merge = true;
-    return seek_removed_branch(found->job->graph, commit, &found->has_expired, err);
+    return mrg_seek_removed_branch(found->job->graph, commit, found->other, &found->has_expired, err);
 }
 
 /* May the undo or revert at this place have taken back a change that the planned undo takes back again? Not if both undo
@@ -579,9 +570,9 @@ static sluice_status search_sides(mrg_job *job, const counter *sought, const st_
                                   const st_history *source, doubt sides[MRG_ANCESTORS], sluice_error *err)
 {
     doubt *theirs = &sides[MRG_SOURCE], *ours = &sides[MRG_TARGET];
-    *theirs = (doubt){job, sought, .may_take_back = !sought->lacks_base};
+    *theirs = (doubt){job, sought, target, .may_take_back = !sought->lacks_base};
     PF_TRY(mrg_visit_commits(job, source, target, judge_commit, theirs, &theirs->has_expired, err));
-    *ours = (doubt){job, sought, .may_take_back = !sought->lacks_base && !theirs->has_taken_back};
+    *ours = (doubt){job, sought, source, .may_take_back = !sought->lacks_base && !theirs->has_taken_back};
     return mrg_visit_commits(job, target, source, judge_commit, ours, &ours->has_expired, err);
 }
 

@@ -23,7 +23,8 @@ typedef struct increment_search {
     mrg_equal_change change;
     bool has_increment;
     side_findings source, target;
-    side_findings *side; /* the one at hand */
+    side_findings *side;     /* the one at hand */
+    const st_history *other; /* of the other one */
 } increment_search;
 
 /* The key by which marks name a property that has no column. First values have the table 0. */
@@ -61,17 +62,6 @@ static bool may_edit_rows(const increment_search *search, const st_commit_edit *
     return search->job->aligned || edit->table == search->type->table;
 }
 
-/* Notes if gc has removed a branch that the merge has brought, together with the marks of its commits. */
-static sluice_status judge_merge(increment_search *search, const st_commit *merge, sluice_error *err)
-{
-    for (uint32_t i = 0; i < merge->merged_count && !search->side->has_gaps; i++) {
-        bool exists = false;
-        PF_TRY(mrg_log_exists(search->job->graph, merge->merged[i].incarnation, &exists, err));
-        search->side->has_gaps = !exists;
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status note_undone(increment_search *search, const st_reach *revert, sluice_error *err)
 {
     pf_id undone;
@@ -91,8 +81,8 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
         edits_rows |= may_edit_rows(search, &commit->edits[i]);
     if (!edits_rows)
         return SLUICE_OK;
-    if (!mrg_writes_values(commit))
-        return judge_merge(search, commit, err);
+    if (!mrg_writes_values(commit)) /* the marks of a removed branch are gone with it */
+        return mrg_seek_removed_branch(job->graph, commit, search->other, &search->side->has_gaps, err);
     if (strcmp(commit->kind, MRG_UNDO_KIND) == 0 && commit->updated > 0)
         PF_TRY(note_undone(search, place, err));
     if (strcmp(commit->kind, "query") != 0) { /* only statements increment */
@@ -115,6 +105,7 @@ static sluice_status search_side(increment_search *search, side_findings *side, 
                                  const st_history *other, sluice_error *err)
 {
     search->side = side;
+    search->other = other;
     PF_TRY(mrg_visit_commits(search->job, own, other, judge_commit, search, &side->has_gaps, err));
     if ((side->has_gaps || side->has_summaries) && !side->may_assign && search->change == MRG_STORED_NUMBER)
         search->has_increment = true;

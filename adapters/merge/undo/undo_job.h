@@ -32,5 +32,8 @@ sluice_status mrg_check_source_deletion(mrg_job *job, const st_history *target, 
 
 /* undo_twice.c: after a merge has compared its rows, lists a conflict for each commit that a sum would subtract twice. */
 sluice_status mrg_check_double_undos(mrg_job *job, const st_history *target, sluice_error *err);
+/* undo_schema.c: is the step of a kind that a write makes for its rows? */
+bool mrg_is_growth(const st_schema *older, const st_schema *newer, const st_step *step);
+bool mrg_keeps_row_labels(const st_schema *older, const st_schema *newer);
 
 #endif

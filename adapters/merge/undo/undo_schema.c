@@ -47,7 +47,7 @@ static bool is_of_rewritten_property(const st_step *step)
     return !st_type_keeps_values(before->type, type) && (was_provisional || wk_type_may_become(before->type, type));
 }
 
-static bool is_growth(const st_schema *older, const st_schema *newer, const st_step *step)
+bool mrg_is_growth(const st_schema *older, const st_schema *newer, const st_step *step)
 {
     if (step->kind == ST_STEP_ADD_TYPE)
         return is_fresh(older, step->after->table);
@@ -73,7 +73,7 @@ static bool has_all_labels(const st_labels *labels, const st_labels *wanted)
 }
 
 /* May rows still have each label that they could have? The steps do not show a label that a revert has replaced by another. */
-static bool keeps_row_labels(const st_schema *older, const st_schema *newer)
+bool mrg_keeps_row_labels(const st_schema *older, const st_schema *newer)
 {
     bool keeps = has_all_labels(&newer->shared_labels, &older->shared_labels);
     for (const st_type_def *type = older->types; keeps && type < older->types + older->type_count; type++) {
@@ -88,9 +88,9 @@ static bool has_only_grown(const mrg_undo *undo)
     const st_schema *older = st_snapshot_view(undo->parent)->schema, *newer = st_snapshot_view(undo->commit)->schema;
     /* A load that rewrites a table has the kind of a declared change, but changes rows too. */
     const bool is_declared = strcmp(undo->kind, "schema") == 0 && !undo->has_changed_rows;
-    bool has = !is_declared && keeps_row_labels(older, newer);
+    bool has = !is_declared && mrg_keeps_row_labels(older, newer);
     for (uint32_t i = 0; has && i < undo->changes.count; i++)
-        has = is_growth(older, newer, &undo->changes.steps[i]);
+        has = mrg_is_growth(older, newer, &undo->changes.steps[i]);
     return has;
 }
 

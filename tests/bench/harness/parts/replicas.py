@@ -1,4 +1,4 @@
-"""Replicas: the bytes and processor time of a clone and of pulls, and the lag of a follower."""
+"""Replicas: the bytes and processor time of a clone, of pulls and of pushes, and the lag of a follower."""
 
 import json
 import os
@@ -14,7 +14,7 @@ from typing import Any
 from harness import bars
 
 PART = "replicas"
-ORIGIN, REPLICA, COPY = (f"{PART}/{name}" for name in ("origin", "replica", "copy"))
+ORIGIN, REPLICA, COPY, CLONE = (f"{PART}/{name}" for name in ("origin", "replica", "copy", "clone"))
 TEN_ROWS = "UNWIND range(1, 10) AS id MATCH (n:N {id: id}) SET n.age = n.age + 1"
 RATE = 100  # commits a second
 
@@ -38,6 +38,15 @@ def bars_of(sizes: Any) -> Iterator[Any]:
         1.5,
     )
     yield bars.Bar("pulling a load: bytes", "its files", (*small, "load", "bytes"), (*small, "load", "files"), 1.1)
+    yield bars.Bar("pushing ten rows: bytes", "", (*large, "push of ten rows", "bytes"), None, 32000)
+    yield bars.Bar(
+        "pushing ten rows at ten times the size",
+        small[1],
+        (*large, "push of ten rows", "cpu"),
+        (*small, "push of ten rows", "cpu"),
+        1.5,
+    )
+    yield bars.Bar("pushing a load", "the load", (*small, "push of a load", "cpu"), (*small, "load in a clone", "cpu"), 2)
     yield bars.Bar("clone --depth 1", "backup", (*small, "clone", "cpu"), (*small, "backup", "cpu"), 1.5)
     yield bars.Bar(
         f"a follower beside {RATE} commits a second", "", (*small, "follower", "longest lag"), None, 1, unit=" s"
@@ -53,6 +62,25 @@ def keep_pull(bench: Any, case: str, subject: str, number: int) -> None:
         ("requests", "", report["requests"]),
     ):
         bench.results.add(PART, case, subject, name, unit, number, value)
+
+
+def keep_push(bench: Any, case: str, subject: str, number: int) -> None:
+    """The origin is a directory, so the time includes its checks and its merge, and also the fetch of that commit."""
+    ran = bench.run(bench.program, "push", CLONE, "--json")
+    bench.results.add(PART, case, subject, "cpu", "s", number, ran.cpu)
+    bench.results.add(PART, case, subject, "bytes", "B", number, json.loads(ran.output)["bytes"])
+
+
+def keep_pushes(bench: Any, case: str, inputs: tuple[str, ...]) -> None:
+    bench.remove(PART)
+    os.mkdir(bench.path(PART))
+    bench.new_graph(ORIGIN)
+    bench.run(bench.program, "clone", ORIGIN, CLONE)
+    bench.results.add(PART, case, "load in a clone", "cpu", "s", 0, bench.run(bench.program, "load", CLONE, *inputs).cpu)
+    keep_push(bench, case, "push of a load", 0)
+    for number in range(bench.runs):
+        bench.run(bench.program, "query", CLONE, TEN_ROWS)
+        keep_push(bench, case, "push of ten rows", number)
 
 
 def keep_copies(bench: Any, case: str, number: int) -> None:
@@ -120,4 +148,5 @@ def run(bench: Any) -> None:
                 keep_copies(bench, case, number)
         if is_small:
             keep_lag(bench, case)
+        keep_pushes(bench, case, ("N=" + nodes, "E=" + edges))
     bench.remove(PART)

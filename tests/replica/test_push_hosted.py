@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+"""A host as the origin of writable clones: roles, branches, quotas, its fence, and pushes that no clone would send."""
+
+import json
+import os
+import pathlib
+import random
+import re
+import struct
+import subprocess
+from typing import Any
+
+from replica.replicas import ADMIN, READER, SIDE_WRITER, WRITER, ReplicaTest
+from support.program import main
+
+FOREIGN, DROPPED = "Zk3-of-another-branch", "Wm5-dropped-column"
+STRICT = {
+    "nodes": {
+        "P": {
+            "key": "id",
+            "unique": [["name"]],
+            "properties": {"id": "int64", "name": "string", "n": {"type": "int64", "maximum": 900000}},
+        }
+    },
+    "edges": {"K": {"from": "P", "to": "P", "max_out": 1}},
+}
+type Frames = list[tuple[str, bytes]]
+
+
+def split_frames(stream: bytes) -> Frames:
+    frames = []
+    while stream:
+        line, _, stream = stream.partition(b"\n")
+        size, name = line.decode().split()
+        frames.append((name, stream[: int(size)]))
+        stream = stream[int(size) :]
+    return frames
+
+
+def join_frames(frames: Frames) -> bytes:
+    return b"".join(f"{len(content)} {name}\n".encode() + content for name, content in frames)
+
+
+def number(value: int) -> bytes:
+    return struct.pack("<Q", value)
+
+
+class Hosted(ReplicaTest):
+    def change_schema(self, graph: str, change: Any, *words: str) -> None:
+        schema = self.done("schema", "show", graph, *words).document
+        change(schema["nodes"]["P"])
+        self.done("schema", "apply", graph, self.write("next.json", schema), "--allow-data-loss", *words)
+
+    def test_the_role_decides_and_no_token_is_stored(self) -> None:
+        self.make_origin()
+        self.change_schema("G", lambda people: people.update(unique=[["name"]]))
+        self.done("clone", self.serve_graph(), "A", env=READER)
+        self.done("query", "A", "CREATE (:City {name: 'Lima'})-[:NEAR]->(:P {id: 1000, name: 'x', born: 1970})")
+        before = self.log("G")
+        self.assertEqual(self.failure("push", "A", env=READER)["code"], "PERMISSION")
+        self.assertEqual(self.log("G"), before)
+        self.assertEqual(self.push(env=WRITER)["inserted"], 3)
+        self.assertEqual(self.log("G")[0][2], "writer")
+        for change in (lambda people: people.pop("unique"), lambda people: people["properties"].update(more="int64?")):
+            self.change_schema("A", change)
+            before = self.log("G")
+            self.assertIn("role admin", self.failure("push", "A", env=WRITER)["message"])
+            self.assertEqual((self.log("G"), self.branches()), (before, ["main"]))
+            self.push(env=ADMIN)
+        self.assertEqual(self.state("G"), self.state("A"))
+        self.assertEqual(self.holders("A", "Bearer") + self.holders("A", READER["SLUICE_TOKEN"]), [])
+
+    def test_a_limited_token_exchanges_only_the_rows_of_its_branch(self) -> None:
+        self.make_origin()
+        self.done("branch", "create", "G", "side")
+        self.insert(1000, FOREIGN)
+        before = self.log("G")
+        self.done("clone", self.serve_graph(), "A", "--branch", "side", env=SIDE_WRITER)
+        for key in 1001, 1002:
+            self.insert(key, graph="A")
+            self.insert(key + 10, "other", "--branch", "side")
+            self.assertEqual(self.push("A", "--merge", env=SIDE_WRITER)["inserted"], 1)
+        self.assertEqual((self.state("A"), self.log("G")), (self.state("G", "--branch", "side"), before))
+        self.assertEqual(self.holders("A", FOREIGN), [])
+        link = pathlib.Path(self.path("A/origin.json"))
+        link.write_text(link.read_text().replace('"side"', '"main"'))
+        self.assertEqual(self.failure("push", "A", env=SIDE_WRITER)["code"], "PERMISSION")
+
+    def test_too_many_bytes_commit_nothing(self) -> None:
+        self.make_origin()
+        self.done("clone", self.serve_graph(quota="8M"), "A", env=WRITER)
+        dice = random.Random(1)
+        rows = "".join(f"{key},{dice.randbytes(4000).hex()}\n" for key in range(1000, 3000))
+        self.done("load", "A", "P=" + self.write("large.csv", "id,name\n" + rows))
+        before = self.log("G")
+        self.assertEqual(self.failure("push", "A", env=WRITER)["code"], "QUOTA")
+        self.assertEqual((self.log("G"), self.branches()), (before, ["main"]))
+        self.done("query", "A", "MATCH (p:P) WHERE p.id > 1000 DELETE p")
+        self.assertEqual(self.push(env=WRITER)["inserted"], 1)
+
+    def test_the_fence_stops_a_push_by_directory(self) -> None:
+        self.make_origin()
+        self.done("clone", "G", "A")
+        self.insert(1000, graph="A")
+        self.serve_graph(read_only=True)
+        before = self.log("G")
+        self.assertEqual(self.failure("push", "A")["code"], "FENCED")
+        self.assertEqual((self.log("G"), self.branches()), (before, ["main"]))
+
+    def test_the_recipe_of_two_colleagues(self) -> None:
+        page = pathlib.Path(os.environ["SLUICE_SOURCE_DIR"], "docs/guides/clones.md").read_text()
+        (example,) = re.findall(r"```sh\n(.*?)```", page, re.S)
+        self.init({"open": True})
+        path = os.path.dirname(self.program) + os.pathsep + os.environ["PATH"]
+        env = {**self.environment, "ORIGIN": self.serve_graph(), "ANA": "writer", "BEN": "admin", "PATH": path}
+        subprocess.run(["sh", "-ec", example], cwd=self.folder, env=env, check=True, capture_output=True)
+        found = self.done("query", "G", "MATCH (c:City)<--(p) RETURN count(DISTINCT c) AS cities, count(p) AS people", "--json")
+        self.assertEqual(found.document, {"cities": 1, "people": 2})
+        self.assertEqual([commit[2] for commit in self.log("G")[:2]], ["admin", "writer"])
+
+
+class Forged(ReplicaTest):
+    """The frames that a limited token receives for a commit of `side` are a valid push of that commit to main."""
+
+    def record(self, *words: str) -> Frames:
+        self.done("branch", "create", "G", "side")
+        base = self.log("G")[0][0]
+        self.done(*words, "--branch", "side")
+        frames = split_frames(self.ok("GET", "commits", token="side-only", branch="side", since=base).body)
+        self.done("branch", "delete", "G", "side")
+        return [frame for frame in frames if frame[0] not in ("head", "changes", "mark")]
+
+    def offer(self, body: bytes, token: str = "admin", **query: str) -> Any:
+        return self.ask("POST", "accept", body, {"Content-Type": "application/octet-stream"}, token=token, type="rows", **query)
+
+    def check_refused(self, code: str, body: bytes, **options: str) -> None:
+        reply = self.offer(body, **options)
+        self.assertEqual(reply.outcome[1], code, reply.body)
+        self.assertEqual((self.log("G"), self.branches()), (self.before, ["main"]))
+
+    def test_the_origin_checks_every_row(self) -> None:
+        self.init(STRICT)
+        people = self.write("p.csv", "id,name,n\n1,name-old,0\n2,second,0\n")
+        self.done("load", "G", "P=" + people, "K=" + self.write("k.csv", "from,to\n1,2\n"))
+        self.serve_graph()
+        self.before = self.log("G")
+        people = self.write("p.csv", "id,name,n\n700001,name-one,800001\n700002,name-two,0\n")
+        frames = self.record("load", "G", "P=" + people, "K=" + self.write("k.csv", "from,to\n700001,2\n"))
+        valid = join_frames(frames)
+        nodes, edges = (content for name, content in frames if name == "rows")
+        first_id = 2 << 40
+
+        def edit(block: bytes, old: bytes, new: bytes) -> bytes:
+            self.assertIn(old, block)
+            return valid.replace(block, block.replace(old, new))
+
+        for code, body in (
+            ("KEY_CONFLICT", edit(nodes, number(700002), number(1))),
+            ("KEY_CONFLICT", edit(nodes, number(700002), number(700001))),
+            ("CONSTRAINT_UNIQUE", edit(nodes, b"name-two", b"name-old")),
+            ("CONSTRAINT_CHECK", edit(nodes, number(800001), number(900001))),
+            ("CONSTRAINT_TYPE", edit(nodes, b"name-two", b"name-\xff\xff\xff")),
+            ("CONSTRAINT_ENDPOINT", edit(edges, number(700001), number(700003))),
+            ("CONSTRAINT_CARDINALITY", edit(edges, number(700001), number(1))),
+            ("KEY_CONFLICT", edit(nodes, number(first_id), number(1 << 40))),  # a live row's id
+            ("INPUT_SYNTAX", edit(nodes, number(first_id), number((1 << 40) + 100))),  # one of main's next
+            ("INPUT_SYNTAX", edit(nodes, number(first_id + 1), number(1 << 60))),
+            ("INPUT_SYNTAX", edit(nodes, number(first_id + 1), number(first_id))),
+            ("INPUT_SYNTAX", valid.replace(nodes, b"A" + nodes[1:])),
+            ("INPUT_SYNTAX", valid[:-5]),
+            ("INPUT_SYNTAX", b"junk"),
+        ):
+            with self.subTest(code=code):
+                self.check_refused(code, body)
+        self.check_refused("PERMISSION", valid, token="side-writer")
+
+        self.done("query", "G", "CREATE (:P {id: 3, name: 'third', n: 0})")
+        self.before = self.log("G")
+        deletion = self.record("query", "G", "MATCH (p:P {id: 2}) DETACH DELETE p")
+        last_table = max(at for at, frame in enumerate(deletion) if frame[0] == "table")
+        self.check_refused("CONSTRAINT_ENDPOINT", join_frames(deletion[:last_table]))
+
+        dice = random.Random(1)
+        for _ in range(400 if os.environ.get("SLUICE_LONG") else 25):
+            damaged = bytearray(valid)
+            damaged[dice.randrange(len(damaged))] ^= 1 << dice.randrange(8)
+            self.assertLess(self.offer(bytes(damaged)).status, 500, bytes(damaged))
+        self.clean()
+
+    def test_a_schema_cannot_show_dropped_values_or_skip_a_check(self) -> None:
+        schema = json.dumps(STRICT)
+        self.init(json.loads(schema.replace('"name": "string"', '"name": "string", "hidden": "string?"')))
+        self.done("load", "G", "P=" + self.write("p.csv", f"id,name,n,hidden\n1,x,5,{DROPPED}\n"))
+        with_column = self.log("G")[0][0]
+        self.done("schema", "apply", "G", self.write("next.json", schema), "--allow-data-loss")
+        self.serve_graph()
+        self.before = self.log("G")
+        restoring = [frame for frame in self.record("revert", "G", "--to", with_column) if frame[0] in ("commit", "schema")]
+        self.check_refused("INPUT_SYNTAX", join_frames(restoring))
+        tightening = self.record("schema", "apply", "G", self.write("next.json", schema.replace("900000", "7")))
+        forged = [(name, re.sub(rb'("maximum":"?)7', rb"\g<1>4", content)) for name, content in tightening]
+        self.assertNotEqual(forged, tightening)
+        self.check_refused("CONSTRAINT_CHECK", join_frames(forged))
+        self.assertEqual(self.offer(join_frames(tightening)).status, 200)
+
+
+if __name__ == "__main__":
+    main()
