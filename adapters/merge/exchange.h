@@ -20,19 +20,20 @@ typedef struct co_lead { /* of one commit over another */
 } co_lead;
 sluice_status co_measure_lead(st_snapshot *own, st_snapshot *other, co_lead *ret_lead, sluice_error *err);
 
-#define CO_MARK_BYTES 40u
+#define CO_MERGE_MARK_BYTES 40u
 /* The mark of a merge of `source` into `base`, which is in its history (sums/merge_counters.h); empty if it would have none. Of the
  * options, only the rules and the watch count. */
 sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const co_merge_options *options,
-                                 char ret_mark[CO_MARK_BYTES], sluice_error *err);
+                                 char ret_mark[CO_MERGE_MARK_BYTES], sluice_error *err);
 /* Has the text the form of such a mark? */
 bool co_is_merge_mark(const char *text, size_t length);
 
 /* ---- exchange_check.c ---- */
 
-typedef struct co_changed_rows {
-    const st_row_set *added;   /* places in the state after the write */
-    const st_row_set *removed; /* places in the write's base, of nodes whose keys are gone */
+typedef struct co_changed_rows { /* what a write does to one table; zeroed: nothing */
+    const st_row_set *added;     /* places in the state after it */
+    const st_row_set *deleted;   /* places in its base; NULL if the table is new or replaced */
+    const st_row_set *suspects;  /* all edges whose endpoints must be checked; NULL: the added ones */
 } co_changed_rows;
 /* Fails with the code of a key, unique tuple, endpoint or limit that the rows violate. `changed` has an item for each type of `after`. */
 sluice_status co_check_changed_rows(co_write *write, st_snapshot *after, const co_changed_rows *changed, st_watch watch,

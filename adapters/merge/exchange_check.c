@@ -165,13 +165,13 @@ static sluice_status fail_by_conflict(const co_conflict *conflict, sluice_error 
 
 static sluice_status check_changed_table(mrg_job *job, mrg_table *table, const co_changed_rows *rows, sluice_error *err)
 {
-    if (st_row_set_count(rows->added) + st_row_set_count(rows->removed) == 0)
+    if (st_row_set_count(rows->added) + st_row_set_count(rows->deleted) + st_row_set_count(rows->suspects) == 0)
         return SLUICE_OK;
     PF_TRY(mrg_copy_specs(job, table->type, &table->specs, &table->count, err));
     PF_TRY(st_table_reader_get(job->merged, table->type->table, &table->merged, err));
-    if (st_row_set_count(rows->removed) > 0)
+    if (rows->deleted)
         PF_TRY(st_table_reader_get(job->write->base, table->type->table, &table->target, err));
-    PF_TRY(mrg_check_places(job, table, rows->added, rows->removed, err));
+    PF_TRY(mrg_check_places(job, table, rows, err));
     return job->result->conflict_count > 0 ? fail_by_conflict(&job->result->conflicts[0], err) : SLUICE_OK;
 }
 

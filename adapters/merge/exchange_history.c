@@ -83,7 +83,7 @@ static sluice_status plan_mark(mrg_job *job, st_history *target, sluice_error *e
 }
 
 sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const co_merge_options *options,
-                                 char ret_mark[CO_MARK_BYTES], sluice_error *err)
+                                 char ret_mark[CO_MERGE_MARK_BYTES], sluice_error *err)
 {
     co_write write = {.graph = base->graph, .base = base};
     st_history target = {0};
@@ -100,8 +100,8 @@ sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const c
                    .write = &write};
     const sluice_status status = plan_mark(&job, &target, err);
     const pf_buffer *mark = &write.delta.trailer;
-    PF_ALWAYS(mark->length < CO_MARK_BYTES);
-    memset(ret_mark, 0, CO_MARK_BYTES);
+    PF_ALWAYS(mark->length < CO_MERGE_MARK_BYTES);
+    memset(ret_mark, 0, CO_MERGE_MARK_BYTES);
     if (mark->length > 0)
         memcpy(ret_mark, mark->data, mark->length);
     mrg_drop_tables(&job);
@@ -116,7 +116,7 @@ sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const c
 bool co_is_merge_mark(const char *text, size_t length)
 {
     const size_t prefix = strlen(ST_MERGE_MARK);
-    bool is_mark = length > prefix && length < CO_MARK_BYTES && memcmp(text, ST_MERGE_MARK, prefix) == 0 &&
+    bool is_mark = length > prefix && length < CO_MERGE_MARK_BYTES && memcmp(text, ST_MERGE_MARK, prefix) == 0 &&
                    text[length - 1] == '\n';
     for (size_t i = prefix; is_mark && i + 1 < length; i++)
         is_mark = text[i] >= ' ' && text[i] <= 'z';

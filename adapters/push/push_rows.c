@@ -43,16 +43,6 @@ static sluice_status find_places(rows_check *check, st_table_reader *reader, con
     return st_row_set_count(ids) > 0 ? ad_row_places(reader, 0, ids, *ret_places, err) : SLUICE_OK;
 }
 
-/* Of these places in the base, those whose keys are among the rows `added`. */
-static sluice_status find_kept_keys(rows_check *check, st_join_side before, st_join_side added, st_row_set **ret_kept,
-                                    sluice_error *err)
-{
-    PF_TRY(make_set(check, ret_kept, err));
-    if (st_row_set_count(before.rows) == 0 || st_row_set_count(added.rows) == 0)
-        return SLUICE_OK;
-    return st_semi_join(before, added, check->plan->job->watch, *ret_kept, err);
-}
-
 /* ---- row ids ---- */
 
 static sluice_status fail_unallocated(sluice_error *err)
@@ -119,8 +109,9 @@ static sluice_status check_live_ids(rows_check *check, const pushed_table *table
         !st_type_same_key(before->schema, before->type, after->schema, after->type))
         return SLUICE_OK;
     PF_TRY(find_places(check, after, *ret_live, &new_places, err));
-    PF_TRY(find_kept_keys(check, (st_join_side){before, old_places, ST_RUN_KEY, 0},
-                          (st_join_side){after, new_places, ST_RUN_KEY, 0}, &kept, err));
+    PF_TRY(make_set(check, &kept, err));
+    PF_TRY(st_semi_join((st_join_side){before, old_places, ST_RUN_KEY, 0},
+                        (st_join_side){after, new_places, ST_RUN_KEY, 0}, check->plan->job->watch, kept, err));
     return st_row_set_equal(kept, old_places) ? SLUICE_OK : co_fail_row_id_collision(after->type, err);
 }
 
@@ -142,19 +133,15 @@ static sluice_status list_all_rows(rows_check *check, st_table_reader *reader, u
     return st_row_set_remove_set(places, dead, err);
 }
 
-static sluice_status list_removed_rows(rows_check *check, const pushed_table *table, st_table_reader *before,
-                                       st_table_reader *after, co_changed_rows *changed, sluice_error *err)
+static sluice_status list_deleted_rows(rows_check *check, const pushed_table *table, st_table_reader *before,
+                                       const st_row_set **ret_places, sluice_error *err)
 {
-    st_row_set *removed = NULL, *kept = NULL;
-    PF_TRY(find_places(check, before, table->deleted, &removed, err));
-    if (st_row_set_count(removed) != st_row_set_count(table->deleted))
+    st_row_set *places = NULL;
+    PF_TRY(find_places(check, before, table->deleted, &places, err));
+    if (st_row_set_count(places) != st_row_set_count(table->deleted))
         return push_fail_malformed("it deletes a row that its base lacks", err);
-    if (after->type->edge)
-        return SLUICE_OK;
-    PF_TRY(find_kept_keys(check, (st_join_side){before, removed, ST_RUN_KEY, 0},
-                          (st_join_side){after, changed->added, ST_RUN_KEY, 0}, &kept, err));
-    changed->removed = removed;
-    return st_row_set_remove_set(removed, kept, err);
+    *ret_places = places;
+    return SLUICE_OK;
 }
 
 /* Applies an edit of the plan to `after`, and lists what it has changed. */
@@ -175,7 +162,8 @@ static sluice_status apply_edit(rows_check *check, const st_edit *edit, sluice_e
     if (table->is_sent && st_schema_find_table(st_snapshot_view(write->base)->schema, edit->table)) {
         PF_TRY(st_table_reader_get(write->base, edit->table, &before, err));
         PF_TRY(check_live_ids(check, table, before, after, &live, err));
-        PF_TRY(list_removed_rows(check, table, before, after, &check->changed[type], err));
+        if (!table->replaces)
+            PF_TRY(list_deleted_rows(check, table, before, &check->changed[type].deleted, err));
         const st_table_entry *entry = st_view_table(st_snapshot_view(write->base), edit->table);
         const uint64_t gone = table->replaces && entry ? entry->rows : st_row_set_count(table->deleted);
         write->delta.commit.deleted += gone - st_row_set_count(live);
@@ -195,7 +183,7 @@ static sluice_status list_edges_of_replaced(rows_check *check, sluice_error *err
         if (!type->edge || (!plan->tables[type->from].replaces && !plan->tables[type->to].replaces))
             continue;
         PF_TRY(st_table_reader_get(check->after, type->table, &reader, err));
-        PF_TRY(list_all_rows(check, reader, 0, &check->changed[i].added, err));
+        PF_TRY(list_all_rows(check, reader, 0, &check->changed[i].suspects, err));
     }
     return SLUICE_OK;
 }

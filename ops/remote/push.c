@@ -137,7 +137,7 @@ static sluice_status send_difference(pusher *push, st_snapshot *base, st_snapsho
                                      sluice_error *err)
 {
     op_call *call = push->origin.call;
-    char mark[CO_MARK_BYTES];
+    char mark[CO_MERGE_MARK_BYTES];
     co_lead lead;
     PF_TRY(copy_options(call, request, err));
     const co_merge_options rules = {.property_rules = op_arg(request, "rule")->items,

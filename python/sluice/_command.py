@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from typing import IO
 
 from . import _library
-from ._operation import Operation
+from ._operation import REPORTING, Operation
 from ._sources import Input
 from ._values import to_json
 from .errors import SluiceError, admit_doubt, from_document, refusal
@@ -149,7 +149,7 @@ def run(operation: Operation, path: str, environment: Mapping[str, str] | None =
                 _follow(process, operation)
         except SluiceError as error:
             output.seek(0)
-            if operation.name in ("merge", "undo", "verify") and error.code in ("MERGE_CONFLICT", "CORRUPT"):
+            if operation.name in REPORTING and error.code in ("MERGE_CONFLICT", "CORRUPT"):
                 error.report = json.loads(output.read() or "{}")
             raise
         if not operation.sink:

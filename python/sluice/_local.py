@@ -26,7 +26,7 @@ from ._dicts import Encoder
 from ._frames import list_point_columns
 from ._cancel import requested
 from ._library import ffi, lib, missing, string
-from ._operation import Operation
+from ._operation import REPORTING, Operation
 from ._paths import search
 from ._sources import Input, frame, json_lines
 from ._statements import has_uncommitted_writes
@@ -404,7 +404,7 @@ def call_library(operation: Operation, graph: Handle | None = None, path: str | 
             operation.output = ffi.buffer(result[0], length[0])[:] if result[0] else b""
     except SluiceError as error:
         advise(error, operation.idempotent)
-        if result[0] and operation.name in ("merge", "undo", "verify"):
+        if result[0] and operation.name in REPORTING:
             error.report = json.loads(string(result[0]))
         raise
     finally:

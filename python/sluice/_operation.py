@@ -18,6 +18,7 @@ from .results import CodedWarning, Receipt, Reject
 Progress = Callable[[int, int], Any]
 WITH_ID = ("load", "import", "mutate", "merge", "revert", "undo", "schema_apply", "optimize", "index",
            "branch_create", "branch_delete", "checkpoint_create", "checkpoint_delete", "imports_forget", "schema_open")
+REPORTING = ("merge", "pull", "push", "undo", "verify")  # their failures come with a document
 _MAY_WRITE = re.compile(r"\b(create|merge|set|delete|remove|drop)\b|^commit$", re.IGNORECASE)
 
 

@@ -76,7 +76,7 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
         return result.error
 
     def branches(self, graph: str = "G") -> list[str]:
-        return sorted(branch["name"] for branch in self.done("branch", "list", graph, "--json").lines)
+        return sorted(branch["branch"] for branch in self.done("branch", "list", graph, "--json").lines)
 
     def log(self, graph: str, *words: str) -> list[Any]:
         commits = self.done("log", graph, "--json", *words).lines

@@ -136,17 +136,17 @@ class Pushes(ReplicaTest):
         shutil.copytree(self.path("A"), self.path("copy"))
         self.insert(1000, graph="A")
         self.insert(1001, graph="copy")
-        pushing = self.start("push", "copy", "--json", env={"SLUICE_FAILPOINT": "push.after_checkpoint=stop@1"})
+        pushing = self.start("push", "copy", env={"SLUICE_FAILPOINT": "push.after_checkpoint=stop@1"})
         self.stopped_process(pushing)
         self.push()
         before = self.log("G")
         pushing.send_signal(signal.SIGCONT)
-        errors = [self.finish(pushing).error, self.failure("push", "copy", "--merge"), self.failure("pull", "copy")]
+        refusals = [self.finish(pushing), self.run_program("push", "copy", "--merge"), self.run_program("pull", "copy")]
         self.assertEqual(self.log("G"), before)
         self.insert(2000)
         self.done("gc", "G", "--keep", "1")
-        for error in *errors, self.failure("pull", "copy"):
-            self.assertEqual((error["code"], "clone the origin again" in error["hint"]), ("KEY_CONFLICT", True), error)
+        for refusal in *refusals, self.run_program("pull", "copy"):
+            self.assertRegex(refusal.err, r"(?s)another copy .*KEY_CONFLICT.*clone the origin again")
 
     def test_a_colliding_row_id_is_refused(self) -> None:
         same_block = {"SLUICE_TEST_ROW_BLOCK": "7"}
@@ -181,7 +181,7 @@ class Pushes(ReplicaTest):
         self.done("load", "A", "Room=" + self.write("r.jsonl", '{"size": [1.5], "doc": {"a": [1]}}\n'))
         self.assertLess(self.push("A", "--merge")["bytes"], 5000)
         self.assertEqual(self.state("G"), self.state("A"))
-        self.apply("A", '"name": "string"', '"name": "bytes"')
+        self.apply("A", '"n": "int64?"', '"n": "string?"')
         self.push()
         self.assertEqual(self.state("G"), self.state("A"))
         self.done("backup", "G", "copy")

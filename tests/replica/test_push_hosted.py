@@ -19,10 +19,11 @@ STRICT = {
         "P": {
             "key": "id",
             "unique": [["name"]],
-            "properties": {"id": "int64", "name": "string", "n": {"type": "int64", "maximum": 900000}},
+            "properties": {"id": "int64", "name": "string", "n": "int64"},
+            "checks": {"n": {"max": 900000}},
         }
     },
-    "edges": {"K": {"from": "P", "to": "P", "max_out": 1}},
+    "edges": {"K": {"from": "P", "to": "P", "cardinality": {"out": "0..1"}}},
 }
 type Frames = list[tuple[str, bytes]]
 
@@ -170,8 +171,7 @@ class Forged(ReplicaTest):
             ("INPUT_SYNTAX", valid[:-5]),
             ("INPUT_SYNTAX", b"junk"),
         ):
-            with self.subTest(code=code):
-                self.check_refused(code, body)
+            self.check_refused(code, body)
         self.check_refused("PERMISSION", valid, token="side-writer")
 
         self.done("query", "G", "CREATE (:P {id: 3, name: 'third', n: 0})")
@@ -198,7 +198,7 @@ class Forged(ReplicaTest):
         restoring = [frame for frame in self.record("revert", "G", "--to", with_column) if frame[0] in ("commit", "schema")]
         self.check_refused("INPUT_SYNTAX", join_frames(restoring))
         tightening = self.record("schema", "apply", "G", self.write("next.json", schema.replace("900000", "7")))
-        forged = [(name, re.sub(rb'("maximum":"?)7', rb"\g<1>4", content)) for name, content in tightening]
+        forged = [(name, re.sub(rb'("max\w*":"?)7', rb"\g<1>4", content)) for name, content in tightening]
         self.assertNotEqual(forged, tightening)
         self.check_refused("CONSTRAINT_CHECK", join_frames(forged))
         self.assertEqual(self.offer(join_frames(tightening)).status, 200)

@@ -73,13 +73,10 @@ class Kills(ReplicaTest):
         self.done("clone", self.serve_graph(), "A", env=WRITER)
         for failpoint in AT_THE_ORIGIN:
             self.end()
-            trace = self.path(failpoint)
-            self.serve(env={"SLUICE_FAILPOINT": failpoint + "=kill@1", "SLUICE_FAILPOINT_TRACE": trace})
+            self.serve(env={"SLUICE_FAILPOINT": failpoint + "=kill"})
             self.increment("A")
-            self.run_program("push", "A", env=WRITER)  # the host may run it again, so it may succeed
-            self.assertIn(failpoint + " 1 kill", self.read(trace))
-            self.end()
-            self.serve()
+            self.push(env=WRITER)
+            self.assertIn(2, [job["attempts"] for job in self.jobs()])  # the host has run it again
             self.check_recovery("G")
 
 

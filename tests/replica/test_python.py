@@ -43,9 +43,10 @@ class Replicas(ReplicaTest):
             self.assertEqual([graph.remote()[count] for count in ("ahead", "behind")], [1, 1])
             with self.assertRaisesRegex(sluice.SluiceError, "lacks"):
                 graph.push()
-            with self.assertRaises(sluice.MergeConflict) as raised:
-                graph.pull()
-            self.assertEqual(raised.exception.by_property, {"name": 1})
+            for workers in None, 2:  # in the library, and in the command
+                with self.assertRaises(sluice.MergeConflict) as raised:
+                    graph.pull(workers=workers)
+                self.assertEqual(raised.exception.by_property, {"name": 1})
             self.assertEqual(graph.pull(rules={"name": "ours"})["outcome"], "merged")
             pushed = graph.push(message="renamed", progress=lambda *done: shown.append(done))
             self.assertEqual((pushed["updated"], self.log("G")[0][4]), (1, "renamed"))

@@ -7,6 +7,7 @@
  */
 #include "adapters/common/deletes.h"
 #include "adapters/merge/base/merge_ruled.h"
+#include "adapters/merge/exchange.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "platform/check.h"
 #include "store/read/key_text.h"
@@ -246,10 +247,6 @@ static sluice_status judge_groups(mrg_job *job, limit *rule, const st_row_set *s
 static sluice_status check_limit(mrg_job *job, mrg_table *table, st_join_side changed, uint64_t most,
                                  const char *before, const char *after, sluice_error *err)
 {
-    static const co_conflict_kind kinds[] = {[ST_RUN_KEY] = CO_CONFLICT_INSERT,
-                                             [ST_RUN_FROM] = CO_CONFLICT_CARDINALITY,
-                                             [ST_RUN_TO] = CO_CONFLICT_CARDINALITY,
-                                             [ST_RUN_UNIQUE] = CO_CONFLICT_UNIQUE};
     const bool unique = changed.use == ST_RUN_UNIQUE;
     /* Neither side has vouched for a limit of the other's schema, nor for a tuple in a combined row. */
     const bool narrow = narrows(job, changed.rows) && !job->source.cast && !(unique && table->combines);
@@ -264,7 +261,7 @@ static sluice_status check_limit(mrg_job *job, mrg_table *table, st_join_side ch
     }
     PF_GOTO(status, done, judge_groups(job, &rule, narrow ? suspects : changed.rows, err));
     changed.rows = rule.excess;
-    status = report_all(job, kinds[changed.use], changed, before, after, err);
+    status = report_all(job, unique ? CO_CONFLICT_UNIQUE : CO_CONFLICT_CARDINALITY, changed, before, after, err);
 done:
     st_row_set_free(suspects);
     st_row_set_free(rule.excess);
@@ -419,16 +416,61 @@ sluice_status mrg_check_rows(mrg_job *job, sluice_error *err)
     return check_labels(job, err);
 }
 
-sluice_status mrg_check_places(mrg_job *job, mrg_table *table, const st_row_set *added, const st_row_set *removed,
-                               sluice_error *err)
+/* ---- rows that no side vouches for ---- */
+
+/* A lookup by key stops at the first row, so the added rows are compared with each other, and then with the target. Sets `replaced`
+ * to the target's rows that have their keys. */
+static sluice_status check_keys(mrg_job *job, mrg_table *table, const co_changed_rows *rows, st_row_set *replaced,
+                                sluice_error *err)
+{
+    const st_join_side added = {table->merged, rows->added, ST_RUN_KEY, 0};
+    uint32_t columns[ST_RUN_COLUMNS_MAX];
+    limit rule = {.changed = added, .most = 1};
+    st_row_set *taken = NULL;
+    sluice_status status;
+    PF_GOTO(status, done, st_row_set_new(&rule.excess, err));
+    PF_GOTO(status, done, st_row_set_new(&taken, err));
+    if (!mrg_is_keyless(table->type))
+        PF_GOTO(status, done,
+                st_key_groups(st_join_walk(&added, job->options->watch, columns), 1, judge_group, &rule, err));
+    PF_GOTO(status, done,
+            report_all(job, CO_CONFLICT_INSERT, (st_join_side){table->merged, rule.excess, ST_RUN_KEY, 0},
+                       "two rows have this key", NULL, err));
+    if (!table->target)
+        goto done;
+    PF_GOTO(status, done, mrg_semi_join(job, (st_join_side){table->target, NULL, ST_RUN_KEY, 0}, added, replaced, err));
+    PF_GOTO(status, done, st_row_set_add_set(taken, replaced, err));
+    PF_GOTO(status, done, st_row_set_remove_set(taken, rows->deleted, err));
+    status = report_all(job, CO_CONFLICT_INSERT, (st_join_side){table->target, taken, ST_RUN_KEY, 0}, "the key exists",
+                        NULL, err);
+done:
+    st_row_set_free(rule.excess);
+    st_row_set_free(taken);
+    return status;
+}
+
+sluice_status mrg_check_places(mrg_job *job, mrg_table *table, const co_changed_rows *rows, sluice_error *err)
 {
     const st_type_def *type = table->type;
+    st_row_set *replaced = NULL, *removed = NULL;
+    sluice_status status;
     PF_ASSERT(job->base_count == 0); /* so nothing is narrowed */
-    if (!mrg_is_keyless(type))
-        PF_TRY(check_limit(job, table, (st_join_side){table->merged, added, ST_RUN_KEY, 0}, 1, "the key is taken", NULL,
-                           err));
+    PF_GOTO(status, done, st_row_set_new(&replaced, err));
+    PF_GOTO(status, done, st_row_set_new(&removed, err));
+    if (st_row_set_count(rows->added) > 0 && !(type->edge && mrg_is_keyless(type)))
+        PF_GOTO(status, done, check_keys(job, table, rows, replaced, err));
     for (uint32_t i = 0; i < type->unique_count; i++)
         if (!type->uniques[i].lookup)
-            PF_TRY(check_tuples(job, table, &type->uniques[i], added, err));
-    return type->edge ? check_new_edges(job, table, added, err) : check_old_nodes(job, table, removed, err);
+            PF_GOTO(status, done, check_tuples(job, table, &type->uniques[i], rows->added, err));
+    if (type->edge) {
+        status = check_new_edges(job, table, rows->suspects ? rows->suspects : rows->added, err);
+    } else if (table->target) {
+        PF_GOTO(status, done, st_row_set_add_set(removed, rows->deleted, err));
+        PF_GOTO(status, done, st_row_set_remove_set(removed, replaced, err));
+        status = check_old_nodes(job, table, removed, err);
+    }
+done:
+    st_row_set_free(replaced);
+    st_row_set_free(removed);
+    return status;
 }

@@ -119,10 +119,10 @@ sluice_status mrg_old_rows(const mrg_table *table, const uint32_t *properties, u
 
 /* merge_check.c: lists the merged rows that violate a constraint. */
 sluice_status mrg_check_rows(mrg_job *job, sluice_error *err);
-/* The same for rows that no side vouches for, and also for their keys, but not for their values or labels. `added` are places in
- * table->merged, and `removed` those of nodes in table->target whose keys are gone. */
-sluice_status mrg_check_places(mrg_job *job, mrg_table *table, const st_row_set *added, const st_row_set *removed,
-                               sluice_error *err);
+/* The same for rows that no side vouches for, and also for their keys, but not for their values or labels. They are read from
+ * table->merged, and from table->target unless that is NULL. */
+struct co_changed_rows;
+sluice_status mrg_check_places(mrg_job *job, mrg_table *table, const struct co_changed_rows *rows, sluice_error *err);
 
 /* merge_edits.c */
 sluice_status mrg_begin_staging(mrg_job *job, sluice_error *err); /* the write arms, and has an attempt */
