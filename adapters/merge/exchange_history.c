@@ -22,7 +22,7 @@ typedef struct lead_search {
 
 static bool is_maintenance(const st_commit *commit)
 {
-    return strcmp(commit->kind, ad_optimize.kind) == 0 || strcmp(commit->kind, ad_index.kind) == 0 ||
+    return strcmp(commit->kind, "optimize") == 0 || strcmp(commit->kind, "index") == 0 ||
            strcmp(commit->kind, AD_PURGE_KIND) == 0;
 }
 

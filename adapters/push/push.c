@@ -106,7 +106,8 @@ static void give_up(st_graph *graph, const push_job *job, const pf_id *operation
     err->commit_id[0] = '\0';
     pf_id_text(operation, err->operation_id);
     if (is_refusal(status))
-        pf_details(err, "%s", job->needs_tables ? CO_PUSH_NEEDS_TABLES : CO_PUSH_REFUSED);
+        pf_details(err, "{\"" CO_PUSH_REFUSED "\":true,\"" CO_PUSH_NEEDS_TABLES "\":%s}",
+                   job->needs_tables ? "true" : "false");
     if (delete_branches(graph, operation, &cause) != SLUICE_OK && !err->hint[0])
         pf_hint(err, "the push's branch stays until the next push: %s", cause.message);
 }

@@ -18,10 +18,10 @@
 #include "adapters/merge/merge.h"
 #include "store/transfer/frames.h"
 
-/* The details of an error that came after the search for the operation, and before its commit. So no attempt has committed. */
-#define CO_PUSH_REFUSED "{\"refused\":true}"
-/* The same, if the push is only to be sent again with st_push_request.may_restore. */
-#define CO_PUSH_NEEDS_TABLES "{\"refused\":true,\"needs_tables\":true}"
+/* Details of errors (pf_has_detail). The first says that no attempt of the push has committed, or will. The second says that it
+ * is only to be sent again, with st_push_request.may_restore. */
+#define CO_PUSH_REFUSED      "refused"
+#define CO_PUSH_NEEDS_TABLES "needs_tables"
 
 typedef struct co_push {
     st_frames frames;  /* as st_send_push writes them */

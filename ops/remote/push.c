@@ -24,6 +24,7 @@
 #include "ops/write/merge_run.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/reason.h"
 #include <errno.h>
 #include <string.h>
 
@@ -153,7 +154,7 @@ static sluice_status send_difference(pusher *push, st_snapshot *base, st_snapsho
     op_set(request, "op-id")->id = st_push_operation(st_graph_id(call->graph), &st_snapshot_view(head)->head);
     st_push_request rows = {base, head, mark, lead.may_restore};
     sluice_status status = send_frames(push, &rows, request, err);
-    if (status != SLUICE_OK && strcmp(err->details, CO_PUSH_NEEDS_TABLES) == 0 && !rows.may_restore) {
+    if (status != SLUICE_OK && pf_has_detail(err, CO_PUSH_NEEDS_TABLES, "true") && !rows.may_restore) {
         pf_error_clear(err);
         rows.may_restore = true;
         status = send_frames(push, &rows, request, err);
@@ -217,7 +218,7 @@ static bool is_refused(const pusher *push, bool is_first, const sluice_error *er
 {
     if (error->committed != SLUICE_FALSE)
         return false;
-    if (is_first || strcmp(error->details, CO_PUSH_REFUSED) == 0 || error->code == SLUICE_QUOTA)
+    if (is_first || pf_has_detail(error, CO_PUSH_REFUSED, "true") || error->code == SLUICE_QUOTA)
         return true;
     return !push->was_sent &&
            error->code == SLUICE_NOT_FOUND; /* it cannot be repeated, and the fetch has not found it */

@@ -1,6 +1,6 @@
 """The types of keyword arguments that several methods share, so that a type checker finds misspellings."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
 Direction = Literal["out", "in", "both"]
@@ -15,6 +15,19 @@ class ScanOptions(TypedDict, total=False):
     parameters: Mapping[str, Any] | None
     limit: int | None
     split: str | None
+
+
+class MergeOptions(TypedDict, total=False):
+    on_conflict: str
+    rules: Mapping[str, str] | None
+    pair: str | Iterable[str]
+    keep_apart: bool
+    strict: bool
+    allow: str | Iterable[str]
+    dry_run: bool
+    workers: int | None
+    memory: int | str | None
+    progress: Callable[[int, int], Any] | None
 
 
 class PathOptions(TypedDict, total=False):

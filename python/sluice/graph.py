@@ -14,22 +14,23 @@ from datetime import datetime
 from typing import IO, TYPE_CHECKING, Any, Literal, Unpack, get_args, overload
 
 from . import _command, copies, search
-from ._arguments import Direction, LoadMode, OnError, PathOptions, ScanOptions, SearchOptions, WriteMode
+from ._arguments import Direction, LoadMode, MergeOptions, OnError, PathOptions, ScanOptions, SearchOptions, WriteMode
 from ._call import Handle, c_text
 from ._dicts import Encoder
 from ._library import lib
 from ._local import Local, call_library, has_one_writer, rows_in_files
+from ._merges import exchange, rule_texts, run_merge
 from ._operation import Operation, Progress, names_field, strict_fields
 from ._retries import LostResult, receipt_without_rows
 from ._sources import Input, Sources, resolve
 from ._statements import Sessions, Transaction, has_uncommitted_writes
 from ._values import Document, Path, Place, Schema, choice, filter_parameters, place, schema_text, to_json
 from .embed import Embedder, embed
-from .errors import MergeConflict, SluiceError, refusal
+from .errors import SluiceError, refusal
 from .feed import Feed, change_from_json
 from .history import Blame, RowChange, blame_from_json, row_change_from_json
 from .result import EXPLAIN_SECONDS, Result
-from .results import (Branch, Change, Checkpoint, Collected, Commit, Conflict, Copied, Difference, Hop, MergeReceipt,
+from .results import (Branch, Change, Checkpoint, Collected, Commit, Copied, Difference, Hop, MergeReceipt,
                       Neighbor, Receipt, Reject)
 from .snapshot import Snapshot, _key_text, joined, query_request, read_through_file, sql_request, sql_table
 from .table import Table
@@ -125,12 +126,6 @@ def schema_at(path: Path | Graph, request: Document) -> Document:
         if error.code == "NOT_FOUND" or (error.code in ("UNSUPPORTED_FORMAT", "USAGE") and not isinstance(path, Graph)):
             return {}
         raise
-
-
-def _rule_texts(rules: Mapping[str, str | None]) -> list[str]:
-    if not isinstance(rules, Mapping):
-        raise TypeError('rules must map properties to rules, such as {"mentions": "sum"}')
-    return [f"{subject}={'none' if rule is None else rule}" for subject, rule in rules.items()]
 
 
 def _report_emptied(result: Document, emptied: list[str] | None) -> None:
@@ -715,10 +710,10 @@ class Graph:
         The options are those of merge(). "ours" is the branch as it is now, and "theirs" the state before `commit`.
         The rule "sum" subtracts the commit's change from a number that later commits have changed too.
         """
-        return self._run_merge("undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
-                               dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
-                               workers=workers, memory=memory, progress=progress, keep_apart=bool(keep_apart) or None,
-                               **strict_fields(strict, allow)).receipt_with_warnings()
+        return run_merge(self, "undo", on_conflict, pair, rules, commit=place(commit), branch=branch,
+                         dry_run=bool(dry_run), message=message, op_id=operation, if_head=if_head,
+                         workers=workers, memory=memory, progress=progress, keep_apart=bool(keep_apart) or None,
+                         **strict_fields(strict, allow)).receipt_with_warnings()
 
     def branches(self) -> list[Branch]:
         """All branches."""
@@ -749,32 +744,14 @@ class Graph:
         rules are "ours", "theirs", "min", "max" and "sum", and they override those of the target's schema.
         `strict` and `allow` are as for load().
         """
-        done = self._run_merge("merge", on_conflict, pair, rules, source=source, into=into, message=message,
-                               op_id=operation, if_head=if_head, dry_run=bool(dry_run),
-                               delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress,
-                               keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow))
+        done = run_merge(self, "merge", on_conflict, pair, rules, source=source, into=into, message=message,
+                         op_id=operation, if_head=if_head, dry_run=bool(dry_run),
+                         delete_source=bool(delete_source), workers=workers, memory=memory, progress=progress,
+                         keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow))
         merged = MergeReceipt(done.document["outcome"], done.receipt_with_warnings(),
                               done.document.get("branch_deleted", False))
         merged.settled = done.document.get("settled", 0)
         return merged
-
-    def _run_merge(self, name: str, on_conflict: str | None, pair: str | Iterable[str],
-                   rules: Mapping[str, str] | None, **request: Any) -> Operation:
-        if on_conflict is not None:
-            request["on_conflict"] = choice(on_conflict, ("fail", "ours", "theirs", "ours-value", "theirs-value"))
-        try:
-            done = self._run(name, pair=[pair] if isinstance(pair, str) else list(pair) or None,
-                             rule=_rule_texts(rules) if rules else None, **request)
-        except MergeConflict as error:
-            error.conflicts = []
-            for each in error.report.get("conflicts", ()):
-                conflict = Conflict(*map(each.get, Conflict._fields))
-                conflict.values = each["values"]
-                error.conflicts.append(conflict)
-            error.by_property = {each["property"]: each["conflicts"] for each in error.report.get("by_property", ())}
-            raise
-        done.log_warnings("sluice.merge")
-        return done
 
     def set_merge_rules(self, rules: Mapping[str, str | None], *, branch: str | None = None,
                         message: str | None = None, operation: str | None = None,
@@ -785,7 +762,7 @@ class Graph:
         """
         if not rules:
             raise ValueError("there is no rule to set")
-        return self._run("schema_apply", text="", merge_rule=_rule_texts(rules), branch=branch, message=message,
+        return self._run("schema_apply", text="", merge_rule=rule_texts(rules), branch=branch, message=message,
                          op_id=operation, if_head=if_head).receipt_with_warnings()
 
     def imports(self, *, branch: str | None = None, at: Place | None = None) -> list[Document]:
@@ -814,43 +791,32 @@ class Graph:
     # ---- clones ----
 
     def fetch(self, *, progress: Progress | None = None) -> Document:
-        """Receives the origin's commits on the branch "origin/main". The result counts "commits", "files" and "bytes"."""
+        """Receives the origin's commits on "origin/main". The result counts the "commits", "files" and "bytes"."""
         done = self._run("fetch", progress=progress)
         done.log_warnings("sluice.replica")
         return done.document
 
-    def pull(self, *, branch: str | None = None, on_conflict: str | None = None, message: str | None = None,
-             operation: str | None = None, if_head: str | None = None, workers: int | None = None,
-             memory: int | str | None = None, progress: Progress | None = None, dry_run: bool = False,
-             pair: str | Iterable[str] = (), rules: Mapping[str, str] | None = None, strict: bool = True,
-             allow: str | Iterable[str] = (), keep_apart: bool = False) -> Document:
+    def pull(self, *, branch: str | None = None, message: str | None = None, operation: str | None = None,
+             if_head: str | None = None, **options: Unpack[MergeOptions]) -> Document:
         """Fetches, and merges "origin/main" into `branch` (default: main), or raises MergeConflict.
 
-        The other arguments are as for merge(), where "ours" is the clone. The result is that of fetch(), with the merge's
-        "outcome" and counts. A replica only fetches, and takes no argument but `progress`.
+        The other arguments are as for merge(), where "ours" is the clone. The result is that of fetch(), with the
+        merge's "outcome" and counts. A replica only fetches, and takes no argument but `progress`.
         """
-        return self._run_merge("pull", on_conflict, pair, rules, branch=branch, message=message, op_id=operation,
-                               if_head=if_head, dry_run=bool(dry_run) or None, workers=workers, memory=memory,
-                               progress=progress, keep_apart=bool(keep_apart) or None,
-                               **strict_fields(strict, allow)).document
+        return exchange(self, "pull", dict(branch=branch, message=message, op_id=operation, if_head=if_head), **options)
 
     def push(self, *, branch: str | None = None, message: str | None = None, merge: bool = False,
-             on_conflict: str | None = None, workers: int | None = None, memory: int | str | None = None,
-             progress: Progress | None = None, dry_run: bool = False, pair: str | Iterable[str] = (),
-             rules: Mapping[str, str] | None = None, strict: bool = True, allow: str | Iterable[str] = (),
-             keep_apart: bool = False) -> Document:
+             **options: Unpack[MergeOptions]) -> Document:
         """Sends the changes of `branch` (default: main) to the origin, which merges them as one commit.
 
-        It fails if the origin has changes that the branch lacks. With merge=True it pulls first, with the arguments of
+        It fails if the origin has changes that the branch lacks. With merge=True it pulls first, with the options of
         pull(). The result has the number of "commits" that were sent, and the id of the "origin_commit".
         """
-        return self._run_merge("push", on_conflict, pair, rules, branch=branch, message=message, merge=bool(merge),
-                               dry_run=bool(dry_run), workers=workers, memory=memory, progress=progress,
-                               keep_apart=bool(keep_apart) or None, **strict_fields(strict, allow)).document
+        return exchange(self, "push", dict(branch=branch, message=message, merge=bool(merge)), **options)
 
     def remote(self, *, branch: str | None = None, set_url: Path | None = None, expiry: str | None = None,
                detach: bool = False) -> Document:
-        """A clone's "origin", and how many commits `branch` is "ahead" and "behind". The others change or end that link."""
+        """A clone's "origin", and the commits that `branch` is "ahead" and "behind". The rest change that link."""
         return self._run("remote", branch=branch, set_url=None if set_url is None else os.fspath(set_url),
                          expiry=expiry, detach=bool(detach)).document
 

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Records a writable clone with a pending push, and its origin with a dead push's intent, in releases/NAME. It is run like freeze.py."""
+"""Records a writable clone with a pending push, and its origin with a dead push's intent, in releases/NAME.
+
+It is run like freeze.py.
+"""
 
 import json
 import pathlib

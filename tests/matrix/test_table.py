@@ -20,7 +20,7 @@ NO_COMMIT = {
     "init": "tests/matrix/test_matrix.py",
     "backup": "tests/matrix/acts.c",
     "clone": "tests/replica/test_kills.py",
-    "fetch": "tests/replica/test_kills.py",
+    "fetch": "tests/replica/test_push.py",
     "pull": "tests/replica/test_kills.py",
     "push": "tests/replica/test_push_kills.py",
     "remote": "tests/replica/test_kills.py",
@@ -28,6 +28,8 @@ NO_COMMIT = {
     "salvage": "tests/cli/test_salvage.py",
     "upgrade": "tests/compat/test_conversion.py",
 }
+# Operations that commit but are no row, because only a second graph can make their input; and their tests.
+NEEDS_A_CLONE = {"accept": "tests/replica/test_push_hosted.py"}
 # Functions of a graph's handle that make no commit. Those that change something only pass a request to an operation.
 NO_COMMIT_FUNCTIONS = """backup branch_create branch_delete branches checkpoint_create checkpoint_delete checkpoints
     feed_open gc log parts_begin parts_run parts_stage report_waits share_streams snapshot_open
@@ -52,7 +54,7 @@ def required() -> set[str]:
     modes = re.findall(r'X\(\w+, "(\w+)"', source("adapters/load/load.h"))
     (modes_of_parts,) = re.findall(r'"mode", 0, OP_CHOICE, "([\w|]+)"', source("ops/write/part_steps.h"))
     return {
-        *operations("OP_WRITES") - set(NO_COMMIT),
+        *operations("OP_WRITES") - set(NO_COMMIT) - set(NEEDS_A_CLONE),
         *("sluice_" + name for name in functions() - set(NO_COMMIT_FUNCTIONS)),
         *("load --mode " + mode for mode in modes),
         *("load commit --mode " + mode for mode in modes_of_parts.split("|")),
@@ -89,7 +91,7 @@ class Table(unittest.TestCase):
         committing = operations("OP_COMMITS")
         self.assertLessEqual(set(NO_COMMIT), operations("OP_WRITES") - committing)
         self.assertLessEqual(set(NO_COMMIT_FUNCTIONS), functions())
-        for name, path in NO_COMMIT.items():
+        for name, path in (NO_COMMIT | NEEDS_A_CLONE).items():
             self.assertIn(f'"{name}"', (ROOT / path).read_text())
         self.assertEqual(len({writer.name for writer in WRITERS}), len(WRITERS))
         for writer in WRITERS:

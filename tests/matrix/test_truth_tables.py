@@ -84,7 +84,8 @@ class TruthTables(Rules):
         # It needs two graphs, so tests/replica/test_kills.py leaves these states.
         self.assertEqual(tables.pop("receive"), {"unarmed": "nothing", "retired": "nothing"})
         # So does a push: tests/replica/test_push_kills.py.
-        self.assertEqual(tables.pop("push"), {state: STATES[state][1] for state in ("unarmed", "armed", "valid", "published")})
+        of_push = ("unarmed", "armed", "valid", "published")
+        self.assertEqual(tables.pop("push"), {state: STATES[state][1] for state in of_push})
         self.write("rival.csv", "id,name\n100,rival\n")
         self.write("rival-k.csv", "from,to\n100,100\n")
         for kind, table in sorted(tables.items()):

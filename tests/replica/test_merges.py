@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Each random history of merges runs on the branches of one graph and on clones, and the rows are equal.
 
-A pull is a merge of main. A push is that, a merge into main, and one back. Each is first tried with the default options. The
-clones must refuse whatever the branches refuse. They may refuse more only as a graph does whose gc has removed a merged branch, by
-doubting a sum; that needs an undo or an expiry, since the marks of plain increments travel.
+A pull is a merge of main. A push is that, a merge into main, and one back. Each is first tried with the default
+options. The clones must refuse whatever the branches refuse. They may refuse more only as a graph does whose gc has
+removed a merged branch, by doubting a sum. That needs an undo or an expiry, which only odd seeds have.
 """
 
 import json
@@ -25,7 +25,8 @@ SCHEMA = {
 LENIENT = ("--on-conflict", "theirs-value", "--allow", "sum-doubtful", "--no-strict")
 ROWS = (
     "MATCH (n) RETURN labels(n) AS labels, properties(n) AS own, null AS source, null AS target UNION ALL "
-    "MATCH (a)-[e]->(b) RETURN [type(e)] AS labels, properties(e) AS own, a.id AS source, coalesce(b.id, b.name) AS target"
+    "MATCH (a)-[e]->(b) "
+    "RETURN [type(e)] AS labels, properties(e) AS own, a.id AS source, coalesce(b.id, b.name) AS target"
 )
 FAULTS = ("CORRUPT", "INTERNAL", "IO", "KEY_CONFLICT")
 
@@ -59,10 +60,15 @@ class History:
 
     def query(self, side: str, text: str) -> None:
         self.write(side, ("query",), text)
-        self.undoable[side] = [self.test.log("G", "-n", "1", "--branch", side)[0][0], self.test.log(side, "-n", "1")[0][0]]
+        self.undoable[side] = [
+            self.test.log("G", "-n", "1", "--branch", side)[0][0],
+            self.test.log(side, "-n", "1")[0][0],
+        ]
 
     def write_increment(self, side: str) -> None:
-        self.query(side, f"MATCH (p:P) WHERE p.id < {self.dice.randint(1, 4)} SET p.n = p.n + {self.dice.randint(1, 2)}")
+        self.query(
+            side, f"MATCH (p:P) WHERE p.id < {self.dice.randint(1, 4)} SET p.n = p.n + {self.dice.randint(1, 2)}"
+        )
 
     def write_name(self, side: str) -> None:
         self.query(side, f"MATCH (p:P {{id: {self.dice.randrange(12)}}}) SET p.name = 'v{self.number()}'")
@@ -83,7 +89,9 @@ class History:
 
     def write_sync(self, side: str) -> None:
         rows = "".join(f"{key},{key + 1},{key}\n" for key in range(self.dice.randint(2, 4)))
-        self.write(side, ("load",), "Synced=" + self.test.write("s.csv", "from,to,w\n" + rows), "--mode", "sync", "--no-strict")
+        self.write(
+            side, ("load",), "Synced=" + self.test.write("s.csv", "from,to,w\n" + rows), "--mode", "sync", "--no-strict"
+        )
 
     def write_rename(self, side: str) -> None:
         schema = self.test.done("schema", "show", side).document
@@ -99,7 +107,11 @@ class History:
     def write_undo(self, side: str) -> None:
         if side in self.undoable and not self.is_plain:
             ours, theirs = self.undoable.pop(side)
-            if self.run("undo", side, theirs, "--dry-run").code == self.run("undo", "G", ours, "--branch", side, "--dry-run").code == 0:
+            if (
+                self.run("undo", side, theirs, "--dry-run").code
+                == self.run("undo", "G", ours, "--branch", side, "--dry-run").code
+                == 0
+            ):
                 self.test.done("undo", "G", ours, "--branch", side)
                 self.test.done("undo", side, theirs)
 

@@ -67,7 +67,9 @@ class Pushes(ReplicaTest):
         self.assertLess(self.push()["bytes"], 1000)
         self.done("branch", "create", "G", "second")
         self.insert(6000, "x", "--branch", "second")
-        row = self.done("scan", "G", "P", "--branch", "second", "--where", "id = 6000", "--columns", "_row_id", "--json")
+        row = self.done(
+            "scan", "G", "P", "--branch", "second", "--where", "id = 6000", "--columns", "_row_id", "--json"
+        )
         self.assertEqual(row.document["_row_id"], 2 << 40)
 
     def test_only_a_fetch_writes_the_tracking_branch(self) -> None:
@@ -177,7 +179,9 @@ class Pushes(ReplicaTest):
         self.clone("A")
         self.apply("G", '"name":', '"age": "int64?", "name":')
         self.apply("A", '"name":', '"salary": {"type": "int64", "default": 5}, "name":')
-        self.apply("A", '"nodes": {', '"nodes": {"Room": {"properties": {"size": "list<decimal(5,2)>", "doc": "json"}}, ')
+        self.apply(
+            "A", '"nodes": {', '"nodes": {"Room": {"properties": {"size": "list<decimal(5,2)>", "doc": "json"}}, '
+        )
         self.done("load", "A", "Room=" + self.write("r.jsonl", '{"size": [1.5], "doc": {"a": [1]}}\n'))
         self.assertLess(self.push("A", "--merge")["bytes"], 5000)
         self.assertEqual(self.state("G"), self.state("A"))
@@ -196,6 +200,16 @@ class Pushes(ReplicaTest):
         self.done("revert", "A", "--to", self.log("A")[-4][0])
         self.push()
         self.assertEqual(self.state("G"), self.state("A"))
+        self.assertEqual(self.value("G", "MATCH (p:P) RETURN sum(p.n) AS v"), 7)
+
+    def test_so_has_one_that_a_pull_has_revived(self) -> None:
+        self.done("query", "G", "MATCH (p:P {id: 3}) SET p.grown = 5")
+        self.clone("A")
+        self.done("undo", "G", "head")
+        self.done("query", "A", "MATCH (p:P {id: 2}) SET p.grown = 7")
+        self.push("A", "--merge", "--no-strict")
+        self.assertEqual(self.state("G"), self.state("A"))
+        self.assertEqual(self.value("G", "MATCH (p:P) RETURN sum(p.grown) AS v"), 7)
 
     def test_a_push_is_recognized_after_the_origin_has_expired_it(self) -> None:
         self.done("schema", "apply", "G", "--merge-rule", "n=sum")

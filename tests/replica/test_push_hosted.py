@@ -115,7 +115,9 @@ class Hosted(ReplicaTest):
         path = os.path.dirname(self.program) + os.pathsep + os.environ["PATH"]
         env = {**self.environment, "ORIGIN": self.serve_graph(), "ANA": "writer", "BEN": "admin", "PATH": path}
         subprocess.run(["sh", "-ec", example], cwd=self.folder, env=env, check=True, capture_output=True)
-        found = self.done("query", "G", "MATCH (c:City)<--(p) RETURN count(DISTINCT c) AS cities, count(p) AS people", "--json")
+        found = self.done(
+            "query", "G", "MATCH (c:City)<--(p) RETURN count(DISTINCT c) AS cities, count(p) AS people", "--json"
+        )
         self.assertEqual(found.document, {"cities": 1, "people": 2})
         self.assertEqual([commit[2] for commit in self.log("G")[:2]], ["admin", "writer"])
 
@@ -132,7 +134,9 @@ class Forged(ReplicaTest):
         return [frame for frame in frames if frame[0] not in ("head", "changes", "mark")]
 
     def offer(self, body: bytes, token: str = "admin", **query: str) -> Any:
-        return self.ask("POST", "accept", body, {"Content-Type": "application/octet-stream"}, token=token, type="rows", **query)
+        return self.ask(
+            "POST", "accept", body, {"Content-Type": "application/octet-stream"}, token=token, type="rows", **query
+        )
 
     def check_refused(self, code: str, body: bytes, **options: str) -> None:
         reply = self.offer(body, **options)
@@ -195,7 +199,9 @@ class Forged(ReplicaTest):
         self.done("schema", "apply", "G", self.write("next.json", schema), "--allow-data-loss")
         self.serve_graph()
         self.before = self.log("G")
-        restoring = [frame for frame in self.record("revert", "G", "--to", with_column) if frame[0] in ("commit", "schema")]
+        restoring = [
+            frame for frame in self.record("revert", "G", "--to", with_column) if frame[0] in ("commit", "schema")
+        ]
         self.check_refused("INPUT_SYNTAX", join_frames(restoring))
         tightening = self.record("schema", "apply", "G", self.write("next.json", schema.replace("900000", "7")))
         forged = [(name, re.sub(rb'("max\w*":"?)7', rb"\g<1>4", content)) for name, content in tightening]

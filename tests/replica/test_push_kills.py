@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A real kill at each failpoint of a push and of a writable clone's pull, over a directory, S3 and a host.
 
-Each round increments a counter under the rule `sum` and adds an edge without a key, so a commit that is lost or merged twice shows.
+Each round increments a counter under the rule `sum` and adds an edge without a key, so a commit that is lost or
+merged twice shows.
 """
 
 import os
@@ -40,7 +41,9 @@ class Kills(ReplicaTest):
         self.increment(origin)
         self.push("A", "--merge", env=WRITER)
         for graph in "A", origin:
-            self.assertEqual(self.done("query", graph, COUNTS, "--json").document, {"n": self.writes, "edges": self.writes})
+            self.assertEqual(
+                self.done("query", graph, COUNTS, "--json").document, {"n": self.writes, "edges": self.writes}
+            )
         self.assertEqual((self.branches(origin), self.done("checkpoint", "list", "A", "--json").lines), (["main"], []))
 
     def check_kills(self, origin: str, source: str, failpoints: tuple[str, ...]) -> None:

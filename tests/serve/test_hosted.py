@@ -94,6 +94,7 @@ class Hosted(ServeTest):
         read.close()
         listed = self.say(self.start("help")).out.partition("commands:\n")[2].partition("\n\n")[0].splitlines()
         about_itself = {"init", "serve", "jobs", "cancel", "top", "reload", "tenant", "host", "token", "mcp", "shell", "ui", "version", "completion", "help"}
+        about_itself |= {"clone", "fetch", "pull", "push", "remote"}  # never hosted
         self.assertEqual({line.split()[0] for line in listed} - about_itself, {words[0] for _, *words in rows})
         self.end()
         self.clean()

@@ -46,7 +46,9 @@ def bars_of(sizes: Any) -> Iterator[Any]:
         (*small, "push of ten rows", "cpu"),
         1.5,
     )
-    yield bars.Bar("pushing a load", "the load", (*small, "push of a load", "cpu"), (*small, "load in a clone", "cpu"), 2)
+    yield bars.Bar(
+        "pushing a load", "the load", (*small, "push of a load", "cpu"), (*small, "load in a clone", "cpu"), 2
+    )
     yield bars.Bar("clone --depth 1", "backup", (*small, "clone", "cpu"), (*small, "backup", "cpu"), 1.5)
     yield bars.Bar(
         f"a follower beside {RATE} commits a second", "", (*small, "follower", "longest lag"), None, 1, unit=" s"
@@ -76,7 +78,9 @@ def keep_pushes(bench: Any, case: str, inputs: tuple[str, ...]) -> None:
     os.mkdir(bench.path(PART))
     bench.new_graph(ORIGIN)
     bench.run(bench.program, "clone", ORIGIN, CLONE)
-    bench.results.add(PART, case, "load in a clone", "cpu", "s", 0, bench.run(bench.program, "load", CLONE, *inputs).cpu)
+    bench.results.add(
+        PART, case, "load in a clone", "cpu", "s", 0, bench.run(bench.program, "load", CLONE, *inputs).cpu
+    )
     keep_push(bench, case, "push of a load", 0)
     for number in range(bench.runs):
         bench.run(bench.program, "query", CLONE, TEN_ROWS)
