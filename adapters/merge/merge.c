@@ -90,6 +90,8 @@ static sluice_status capture_source(mrg_job *job, sluice_error *err)
     const st_view *view = st_snapshot_view(job->source.snapshot);
     PF_TRY(co_view_acknowledge(graph, view, pf_deadline_in_ms(CO_WAIT_MS), err));
     job->result->source_head = view->head;
+    if (!pf_id_is_nil(&job->options->pushed) && !pf_id_equal(&job->options->pushed, &view->head))
+        return pf_fail(err, SLUICE_READ_SET_CHANGED, "another write has changed the branch of the push");
     return SLUICE_OK;
 }
 

@@ -62,7 +62,7 @@ typedef struct co_merge_options {
     size_t property_rule_count;
     bool sums_assignments; /* the rule `sum` adds all changes, also those that are not known to be increments */
     bool delete_source;
-    bool is_push;    /* the source has the rows of a clone, and `operation` is from st_push_operation */
+    pf_id pushed;    /* nil, or the checked commit of a push, which must be the source's head (exchange.h) */
     bool dry_run;    /* say the outcome, counts and conflicts, and change nothing */
     pf_id operation; /* nil: none given */
     pf_id if_head;

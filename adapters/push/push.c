@@ -8,44 +8,34 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define BRANCH_PREFIX "push/"
-#define BRANCH_BYTES  (sizeof BRANCH_PREFIX + PF_ID_TEXT)
-
-static const char *name_branch(const pf_id *operation, char name[BRANCH_BYTES])
-{
-    char id[PF_ID_TEXT];
-    pf_id_text(operation, id);
-    (void)snprintf(name, BRANCH_BYTES, BRANCH_PREFIX "%s", id);
-    return name;
-}
-
 typedef struct own_branches {
-    const pf_id *operation;
-    PF_ARRAY(pf_id) found;
+    const push_job *job;
+    PF_ARRAY(pf_id) found; /* their operation ids */
 } own_branches;
 
 static sluice_status note_branch(void *context, const char *name, uint64_t incarnation, sluice_error *err)
 {
     own_branches *own = context;
+    uint64_t target = 0;
     pf_id operation;
     (void)incarnation;
-    if (!name || strncmp(name, BRANCH_PREFIX, strlen(BRANCH_PREFIX)) != 0 ||
-        !pf_id_parse(name + strlen(BRANCH_PREFIX), &operation) || !st_is_same_pusher(own->operation, &operation))
+    if (!name || !st_push_branch_parse(name, &target, &operation) || target != own->job->target ||
+        !st_is_same_pusher(&own->job->operation, &operation))
         return SLUICE_OK;
     return PF_ARRAY_PUSH(&own->found, err, operation);
 }
 
-/* Deletes the branches of all pushes of this clone. */
-static sluice_status delete_branches(st_graph *graph, const pf_id *operation, sluice_error *err)
+/* Deletes the branches of this clone's pushes. Those to other targets stay, since the sender may have no right to them. */
+static sluice_status delete_branches(st_graph *graph, const push_job *job, sluice_error *err)
 {
-    own_branches own = {.operation = operation};
+    own_branches own = {.job = job};
+    char name[ST_PUSH_BRANCH_BYTES];
     sluice_status status = st_ref_list(graph, note_branch, &own, err);
     for (size_t i = 0; i < own.found.count && status == SLUICE_OK; i++) {
-        const co_branch_request request = {.name = name_branch(&own.found.items[i], (char[BRANCH_BYTES]){0}),
+        const co_branch_request request = {.name = st_push_branch_name(job->target, &own.found.items[i], name),
                                            .operation = pf_id_new_operation()};
         status = co_branch_delete(graph, &request, &(co_branch_receipt){0}, err);
     }
@@ -53,7 +43,7 @@ static sluice_status delete_branches(st_graph *graph, const pf_id *operation, sl
     return status;
 }
 
-/* What damages a stored file is a fault of the sender here. */
+/* Whatever keeps the frames from being read is a fault of the sender. */
 static sluice_status read_commit(push_job *job, sluice_error *err)
 {
     st_frames rest = job->push->frames;
@@ -66,11 +56,13 @@ static sluice_status read_commit(push_job *job, sluice_error *err)
     return push_fail_malformed("it is not one complete commit", err);
 }
 
-static sluice_status create_branch(st_graph *graph, push_job *job, const co_merge_options *options,
-                                   wk_executor *executor, sluice_error *err)
+/* Sets options->pushed. */
+static sluice_status create_branch(st_graph *graph, push_job *job, co_merge_options *options, wk_executor *executor,
+                                   sluice_error *err)
 {
     char base[PF_ID_TEXT];
     co_attempt attempt = {0};
+    co_receipt receipt = {0};
     PF_TRY(read_commit(job, err));
     pf_id_text(&job->received.sent.commit.parents[0], base);
     const co_request request = {.branch = options->source,
@@ -82,8 +74,8 @@ static sluice_status create_branch(st_graph *graph, push_job *job, const co_merg
                                 .message = options->message};
     PF_TRY(receive_take_incarnation(graph, &job->received, err));
     PF_TRY(co_attempt_make(graph, &attempt, err));
-    const sluice_status status =
-        co_write_run(graph, &request, &attempt, executor, &ad_push, job, &(co_receipt){0}, err);
+    const sluice_status status = co_write_run(graph, &request, &attempt, executor, &ad_push, job, &receipt, err);
+    options->pushed = receipt.commit;
     (void)co_attempt_finish(graph, &attempt, NULL); /* what it cannot remove is gc's */
     if (status == SLUICE_NOT_FOUND)
         pf_hint(err, "the origin no longer has the commit that the clone has fetched; pull, and push again");
@@ -98,17 +90,16 @@ static bool is_refusal(sluice_status status)
 }
 
 /* Invariant 3. The error is about the push, whatever has become of its branch. */
-static void give_up(st_graph *graph, const push_job *job, const pf_id *operation, sluice_status status,
-                    sluice_error *err)
+static void give_up(st_graph *graph, const push_job *job, sluice_status status, sluice_error *err)
 {
     sluice_error cause = {0};
     err->committed = err->acknowledged = SLUICE_FALSE;
     err->commit_id[0] = '\0';
-    pf_id_text(operation, err->operation_id);
+    pf_id_text(&job->operation, err->operation_id);
     if (is_refusal(status))
         pf_details(err, "{\"" CO_PUSH_REFUSED "\":true,\"" CO_PUSH_NEEDS_TABLES "\":%s}",
                    job->needs_tables ? "true" : "false");
-    if (delete_branches(graph, operation, &cause) != SLUICE_OK && !err->hint[0])
+    if (delete_branches(graph, job, &cause) != SLUICE_OK && !err->hint[0])
         pf_hint(err, "the push's branch stays until the next push: %s", cause.message);
 }
 
@@ -116,11 +107,10 @@ sluice_status co_accept_push(st_graph *graph, const co_push *push, const co_merg
                              co_merge_result *ret_result, sluice_error *err)
 {
     co_merge_options options = *given;
-    push_job job = {.push = push, .watch = given->watch};
+    push_job job = {.push = push, .operation = given->operation, .watch = given->watch};
+    char source[ST_PUSH_BRANCH_BYTES];
     co_commit_outcome earlier;
     PF_ASSERT(err && given->into && !pf_id_is_nil(&given->operation) && !given->dry_run);
-    options.source = name_branch(&options.operation, (char[BRANCH_BYTES]){0});
-    options.delete_source = options.is_push = true;
     *ret_result = (co_merge_result){0};
     PF_TRY(co_find_commit_outcome(graph, options.into, &options.operation, &earlier, err));
     if (earlier.committed) { /* invariant 2 */
@@ -132,8 +122,10 @@ sluice_status co_accept_push(st_graph *graph, const co_push *push, const co_merg
                                            .incarnation = earlier.incarnation};
         return SLUICE_OK;
     }
-    PF_TRY(st_ref_read(graph, options.into, &(uint64_t){0}, err)); /* a branch, and no other place */
-    sluice_status status = delete_branches(graph, &options.operation, err);
+    PF_TRY(st_ref_read(graph, options.into, &job.target, err)); /* a branch, and no other place */
+    options.source = st_push_branch_name(job.target, &job.operation, source);
+    options.delete_source = true;
+    sluice_status status = delete_branches(graph, &job, err);
     if (status == SLUICE_OK)
         status = create_branch(graph, &job, &options, executor, err);
     free(job.received.sent.commit.message);
@@ -141,7 +133,7 @@ sluice_status co_accept_push(st_graph *graph, const co_push *push, const co_merg
     if (has_branch)
         status = co_merge(graph, &options, executor, ret_result, err);
     if (status != SLUICE_OK && (!has_branch || err->committed == SLUICE_FALSE))
-        give_up(graph, &job, &options.operation, status, err);
+        give_up(graph, &job, status, err);
     if (status == SLUICE_OK && (status = PF_FAILPOINT(PUSH_AFTER_MERGE, err)) != SLUICE_OK)
         co_write_stands(&ret_result->receipt, err);
     return status;

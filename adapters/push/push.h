@@ -9,6 +9,7 @@
  *      branch exists.
  *   2. The merge has the push's operation id, so a repeated push commits once.
  *   3. A refused push leaves no branch.
+ *   4. Only the checked commit is merged, whoever else has written that branch or taken its name.
  *
  * Crash rule: a death before the merge may leave the branch. The clone's next push deletes it, and starts over.
  */

@@ -10,6 +10,8 @@
 
 typedef struct push_job {
     const co_push *push;
+    pf_id operation;
+    uint64_t target; /* the incarnation of the branch that gets the merge */
     received_commit received;
     st_watch watch;
     bool needs_tables; /* CO_PUSH_NEEDS_TABLES */

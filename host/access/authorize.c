@@ -23,6 +23,7 @@
 #include "platform/sabotage.h"
 #include "store/feed/cursor.h"
 #include "store/read/place.h"
+#include "store/transfer/transfer.h"
 #include <string.h>
 
 #define TRANSACTION_NODES (UINT32_C(1) << 16)
@@ -102,6 +103,8 @@ bool host_patterns_allow(const char *patterns, const char *name)
 {
     if (!patterns)
         return true;
+    if (st_push_branch_parse(name, &(uint64_t){0}, &(pf_id){0})) /* it has the rows of another branch */
+        return false;
     for (; *patterns; patterns = strchr(patterns, '\n') + 1)
         if (matches(patterns, name))
             return true;

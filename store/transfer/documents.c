@@ -4,9 +4,12 @@
 #include "store/schema/grow.h"
 #include "store/state/codec.h"
 #include "store/transfer/sender.h"
+#include "store/value/scalar.h"
+#include <stdio.h>
 #include <string.h>
 
 #define PUSHER_BYTES 8u
+#define PUSH_PREFIX  "push/"
 
 const st_field st_sent_head_fields[] = {
     ST_FIELD_FORMAT("sluice-transfer/1"),
@@ -87,6 +90,23 @@ pf_id st_push_operation(const pf_id *clone, const pf_id *commit)
 bool st_is_same_pusher(const pf_id *one, const pf_id *two)
 {
     return !pf_id_is_nil(one) && memcmp(one->bytes, two->bytes, PUSHER_BYTES) == 0;
+}
+
+const char *st_push_branch_name(uint64_t target, const pf_id *operation, char name[ST_PUSH_BRANCH_BYTES])
+{
+    char id[PF_ID_TEXT];
+    pf_id_text(operation, id);
+    (void)snprintf(name, ST_PUSH_BRANCH_BYTES, PUSH_PREFIX "%llu/%s", (unsigned long long)target, id);
+    return name;
+}
+
+bool st_push_branch_parse(const char *name, uint64_t *ret_target, pf_id *ret_operation)
+{
+    if (strncmp(name, PUSH_PREFIX, strlen(PUSH_PREFIX)) != 0)
+        return false;
+    const char *target = name + strlen(PUSH_PREFIX), *slash = strchr(target, '/');
+    return slash && st_parse_u64(target, (size_t)(slash - target), ret_target) == ST_PARSE_OK &&
+           pf_id_parse(slash + 1, ret_operation);
 }
 
 sluice_status st_sender_put_document(st_sender *sender, const char *name, const st_field *fields, const void *value,

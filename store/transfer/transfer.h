@@ -64,6 +64,11 @@ pf_sha256 st_received_request(bool is_whole);
 /* The operation id under which an origin merges this commit of this clone. Its first half depends only on the clone. */
 pf_id st_push_operation(const pf_id *clone, const pf_id *commit);
 bool st_is_same_pusher(const pf_id *one, const pf_id *two);
+/* The origin's branch that holds a push to the branch `target` until it is merged: push/TARGET/OPERATION. Returns `name`. */
+#define ST_PUSH_BRANCH_BYTES 64u
+const char *st_push_branch_name(uint64_t target, const pf_id *operation, char name[ST_PUSH_BRANCH_BYTES]);
+/* False for any other name. */
+bool st_push_branch_parse(const char *name, uint64_t *ret_target, pf_id *ret_operation);
 
 typedef struct st_send_request {
     const char *branch;

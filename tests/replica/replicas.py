@@ -38,7 +38,7 @@ class ReplicaTest(ApiTest):  # type: ignore[misc]
             entry("reader", "read"),
             entry("writer", "write"),
             entry("admin", "admin"),
-            {**entry("side-writer", "write"), "branches": ["side"]},
+            {**entry("side-writer", "write"), "branches": ["side", "*/*"]},
             {**entry("limited", "read"), "branches": ["main", "side"]},
             {**entry("side-only", "read"), "branches": ["side"]},
         ]

@@ -9,6 +9,7 @@ removed a merged branch, by doubting a sum. That needs an undo or an expiry, whi
 import json
 import os
 import random
+import re
 from typing import Any
 
 from replica.replicas import ReplicaTest
@@ -41,7 +42,8 @@ class History:
     def __init__(self, test: ReplicaTest, seed: int, is_plain: bool) -> None:
         self.test, self.dice, self.is_plain = test, random.Random(seed), is_plain
         self.serial = 100
-        self.undoable: dict[str, list[str]] = {}  # the side's last commit, in each world
+        self.renamer = self.dice.choice(SIDES)
+        self.undoable: dict[str, list[str]] = {}  # the side's last statement that has committed, in each world
         self.merges = 0
 
     def number(self) -> int:
@@ -50,20 +52,20 @@ class History:
 
     def run(self, *words: str) -> Any:
         result = self.test.run_program(*words, "--json")
-        print(result.code, *words)
+        print(result.code, *words, result.out[:600] if result.code else "")
         self.test.assertTrue(result.code == 0 or result.error["code"] not in FAULTS, (words, result.err))
         return result
 
-    def write(self, side: str, command: tuple[str, ...], *words: str) -> None:
-        results = self.run(*command, "G", *words, "--branch", side), self.run(*command, side, *words)
+    def write(self, side: str, command: tuple[str, ...], *words: str) -> list[Any]:
+        results = [self.run(*command, "G", *words, "--branch", side), self.run(*command, side, *words)]
         self.test.assertEqual(results[0].code, results[1].code, [each.err for each in results])
+        return results
 
     def query(self, side: str, text: str) -> None:
-        self.write(side, ("query",), text)
-        self.undoable[side] = [
-            self.test.log("G", "-n", "1", "--branch", side)[0][0],
-            self.test.log(side, "-n", "1")[0][0],
-        ]
+        commits = [re.findall(r'"commit":\{"id":"([^"]+)"', each.out) for each in self.write(side, ("query",), text)]
+        self.test.assertEqual(len(commits[0]), len(commits[1]))
+        if commits[0]:
+            self.undoable[side] = [commits[0][0], commits[1][0]]
 
     def write_increment(self, side: str) -> None:
         self.query(
@@ -93,7 +95,8 @@ class History:
             side, ("load",), "Synced=" + self.test.write("s.csv", "from,to,w\n" + rows), "--mode", "sync", "--no-strict"
         )
 
-    def write_rename(self, side: str) -> None:
+    def write_rename(self, _side: str) -> None:
+        side = self.renamer  # no option settles two new names of one property
         schema = self.test.done("schema", "show", side).document
         properties = schema["nodes"]["P"]["properties"]
         old = next(name for name in properties if name.startswith("x"))
@@ -117,7 +120,7 @@ class History:
 
     def write_gc(self, side: str) -> None:
         words = () if self.is_plain else ("--keep", "1", *self.dice.choice(((), ("--drop-metadata",))))
-        self.test.done("gc", side, *words)
+        self.test.assertEqual(self.run("gc", side, *words).code, 0)
 
     def pull(self, side: str) -> None:
         merge = ("merge", "G", "main", "--into", side)
@@ -137,7 +140,7 @@ class History:
         self.pull(side)
         self.test.done("merge", "G", side, "--no-strict")
         self.test.done("merge", "G", "main", "--into", side, "--no-strict")
-        self.test.push(side, "--no-strict")
+        self.test.assertEqual(self.run("push", side, "--no-strict").code, 0)
         link = self.test.done("remote", side, "--json").document
         self.test.assertEqual((link["ahead"], link["behind"]), (0, 0))
         self.compare("main")

@@ -87,6 +87,20 @@ class Hosted(ReplicaTest):
         link.write_text(link.read_text().replace('"side"', '"main"'))
         self.assertEqual(self.failure("push", "A", env=SIDE_WRITER)["code"], "PERMISSION")
 
+    def test_the_branch_of_a_dead_push_is_closed_to_limited_tokens(self) -> None:
+        self.make_origin()
+        self.done("branch", "create", "G", "side")
+        self.done("clone", "G", "A")
+        self.insert(1000, FOREIGN, graph="A")
+        self.run_program("push", "A", env={"SLUICE_FAILPOINT": "push.after_branch=kill@1"})
+        _, left, _ = self.branches()
+        self.serve_graph()
+        self.assertEqual(self.ok("GET", "count", token="reader", branch=left).document["P"], 301)
+        self.assertEqual(self.ask("GET", "count", token="side-writer", branch=left).outcome, (403, "PERMISSION"))
+        same_id = {"type": "rows", "branch": "side", "op_id": left.rpartition("/")[2]}
+        self.assertEqual(self.ask("POST", "accept", "junk", token="side-writer", **same_id).outcome[1], "INPUT_SYNTAX")
+        self.assertIn(left, self.branches())
+
     def test_too_many_bytes_commit_nothing(self) -> None:
         self.make_origin()
         self.done("clone", self.serve_graph(quota="8M"), "A", env=WRITER)
