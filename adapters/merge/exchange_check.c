@@ -137,8 +137,9 @@ sluice_status mrg_check_exchange(mrg_job *job, const st_history *target, sluice_
     const co_merge_options *options = job->options;
     const st_schema *ours = st_snapshot_view(job->write->base)->schema,
                     *theirs = st_snapshot_view(job->source.snapshot)->schema;
-    target_search search = {.push = pf_id_is_nil(&options->pushed) ? NULL : &options->operation};
-    if (!search.push && !st_is_tracking_branch(job->graph, options->source))
+    const bool is_push = !pf_id_is_nil(&options->pushed);
+    target_search search = {.push = is_push ? &options->operation : NULL};
+    if (!is_push && !st_is_tracking_branch(job->graph, options->source))
         return SLUICE_OK;
     PF_TRY(mrg_visit_commits(job, target, &job->source_history, note_commit, &search, &search.may_have_reverted, err));
     if (search.has_other_push) /* a clone merges each of its pushes before the next */

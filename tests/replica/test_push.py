@@ -166,6 +166,15 @@ class Pushes(ReplicaTest):
         self.assertIn("one row id to different rows", self.failure("push", "late")["message"])
         self.assertEqual(self.log("G"), before)
 
+    def test_the_origins_twin_keeps_its_id(self) -> None:
+        self.clone("A")
+        for graph in "GA":
+            self.done("query", graph, f"MERGE (t:Tag {{name: 'one'}}) SET t.of{graph} = true")
+        before = self.value("G", "MATCH (t:Tag) RETURN elementId(t) AS v")
+        self.push("A", "--merge")
+        found = self.value("G", "MATCH (t:Tag) RETURN collect([elementId(t), t.ofA, t.ofG]) AS v")
+        self.assertEqual(found, [[before, True, True]])
+
     def test_both_sides_may_restore_one_row(self) -> None:
         self.done("query", "G", EDGE % 1)
         self.done("query", "G", "MATCH (p:P {id: 1}) DETACH DELETE p")

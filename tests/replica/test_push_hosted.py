@@ -71,6 +71,27 @@ class Hosted(ReplicaTest):
         self.assertEqual(self.state("G"), self.state("A"))
         self.assertEqual(self.holders("A", "Bearer") + self.holders("A", READER["SLUICE_TOKEN"]), [])
 
+    def test_a_writer_can_push_whatever_its_statements_make(self) -> None:
+        pairs = {"key": ["a", "b"], "properties": {"a": "int32", "b": "string", "v": "vector<2>?", "at": "timestamp?"}}
+        edges = {"E": {"from": "Pair", "to": "Bare", "key": []}}
+        self.init({"open": True, "nodes": {"Pair": pairs, "Bare": {"properties": {"n": "int64?"}}}, "edges": edges})
+        self.done("query", "G", "CREATE CONSTRAINT FOR (t:Tag) REQUIRE t.name IS UNIQUE")
+        self.done("clone", self.serve_graph(), "A", env=WRITER)
+        for statement in (
+            "CREATE (:Pair {a: 1, b: 'x', v: [1.0, 2.0], at: datetime()}), (:Bare {n: 1})",
+            "MATCH (p:Pair), (b:Bare) CREATE (p)-[:E]->(b)",
+            "CREATE (:Tag:`Odd label` {name: 'a', list: [1, 2], `a/b`: [true]}), ({bare: 1})",
+            "CREATE (:Tag {name: 'b', list: 'now a text'})-[:`of it` {w: 0.5}]->(:Tag {name: 'c', list: [1, 'mixed']})",
+            "MATCH (t:Tag {name: 'b'}) SET t:Further, t.day = date('2020-01-02') REMOVE t.list",
+            "MATCH (b:Bare) SET b.n = 2",
+            "MATCH (b:Bare) DETACH DELETE b",
+        ):
+            self.done("query", "A", statement)
+            self.push(env=WRITER)
+            found = [self.done("query", graph, "MATCH (n) RETURN n, [(n)-[e]->() | e]").out for graph in "GA"]
+            self.assertEqual(sorted(found[0].splitlines()), sorted(found[1].splitlines()), statement)
+        self.clean()
+
     def test_a_limited_token_exchanges_only_the_rows_of_its_branch(self) -> None:
         self.make_origin()
         self.done("branch", "create", "G", "side")

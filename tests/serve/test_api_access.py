@@ -15,6 +15,7 @@ from serving import SCHEMA, insert
 from support.program import TIMEOUT
 
 WRITERS = {
+    "accept",
     "load",
     *("parts_" + step for step in ("begin", "stage", "renew", "commit", "end")),
     "mutate",
