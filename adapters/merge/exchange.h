@@ -16,6 +16,7 @@
 typedef struct co_lead { /* of one commit over another */
     uint64_t commits;    /* that may have changed something; maintenance and merges of retained branches have not */
     bool may_restore;    /* one is a revert, or is unknown */
+    bool may_replace;    /* one is a sync or an overwrite, or is unknown */
     char messages[ST_MESSAGE_MAX]; /* the newest that fit, oldest first */
 } co_lead;
 sluice_status co_measure_lead(st_snapshot *own, st_snapshot *other, co_lead *ret_lead, sluice_error *err);

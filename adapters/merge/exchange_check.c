@@ -132,6 +132,25 @@ static sluice_status check_row_ids(mrg_job *job, const st_type_def *type, bool m
     return collides ? co_fail_row_id_collision(type, err) : status;
 }
 
+/* Two syncs of one file must not double its rows. The origin cannot tell which table a push has replaced, but the clone's pull can. */
+static sluice_status check_sync(mrg_job *job, const st_type_def *type, sluice_error *err)
+{
+    bool have_added = mrg_is_keyless(type);
+    for (uint32_t side = 0; have_added && side < MRG_ANCESTORS; side++) {
+        st_diff_rows rows = {0};
+        const sluice_status status =
+            st_diff_candidates(job->bases[0].snapshot, mrg_stored_side(job, side), type->table, &rows, err);
+        have_added = st_row_set_count(rows.to) > 0;
+        st_diff_rows_free(&rows);
+        PF_TRY(status);
+    }
+    if (!have_added)
+        return SLUICE_OK;
+    return pf_fail_private(
+        err, SLUICE_MERGE_CONFLICT, "the push has a sync, and the origin has meanwhile written a type without a key",
+        "the push has a sync, and the origin has meanwhile written %s, which has no key", type->name);
+}
+
 sluice_status mrg_check_exchange(mrg_job *job, const st_history *target, sluice_error *err)
 {
     const co_merge_options *options = job->options;
@@ -144,9 +163,13 @@ sluice_status mrg_check_exchange(mrg_job *job, const st_history *target, sluice_
     PF_TRY(mrg_visit_commits(job, target, &job->source_history, note_commit, &search, &search.may_have_reverted, err));
     if (search.has_other_push) /* a clone merges each of its pushes before the next */
         return co_fail_copied_clone(err);
-    for (const st_type_def *type = theirs->types; type < theirs->types + theirs->type_count; type++)
-        if (st_schema_find_table(ours, type->table))
-            PF_TRY(check_row_ids(job, type, search.may_have_reverted, err));
+    for (const st_type_def *type = theirs->types; type < theirs->types + theirs->type_count; type++) {
+        if (!st_schema_find_table(ours, type->table))
+            continue;
+        PF_TRY(check_row_ids(job, type, search.may_have_reverted, err));
+        if (options->pushes_sync)
+            PF_TRY(check_sync(job, type, err));
+    }
     return SLUICE_OK;
 }
 

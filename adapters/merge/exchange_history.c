@@ -47,6 +47,8 @@ static sluice_status count_commit(void *context, const st_reach *place, const st
         return SLUICE_OK;
     search->lead->commits++;
     search->lead->may_restore |= has_unknown || strcmp(commit->kind, MRG_UNDO_KIND) == 0;
+    search->lead->may_replace |=
+        has_unknown || strcmp(commit->kind, "sync") == 0 || (strcmp(commit->kind, "load") == 0 && commit->deleted > 0);
     if (commit->message)
         prepend_message(search->lead, commit->message);
     return SLUICE_OK;
@@ -64,6 +66,7 @@ sluice_status co_measure_lead(st_snapshot *own, st_snapshot *other, co_lead *ret
     status = mrg_visit_commits(&(mrg_job){.graph = own->graph}, &ours, &theirs, count_commit, &search, &has_gaps, err);
     ret_lead->commits += has_gaps; /* at least one */
     ret_lead->may_restore |= has_gaps;
+    ret_lead->may_replace |= has_gaps;
 done:
     st_history_free(&ours);
     st_history_free(&theirs);

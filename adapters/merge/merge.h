@@ -62,9 +62,10 @@ typedef struct co_merge_options {
     size_t property_rule_count;
     bool sums_assignments; /* the rule `sum` adds all changes, also those that are not known to be increments */
     bool delete_source;
-    pf_id pushed;    /* nil, or the checked commit of a push, which must be the source's head (exchange.h) */
-    bool dry_run;    /* say the outcome, counts and conflicts, and change nothing */
-    pf_id operation; /* nil: none given */
+    pf_id pushed;     /* nil, or the checked commit of a push, which must be the source's head (exchange.h) */
+    bool pushes_sync; /* that commit stands for a sync or an overwrite, perhaps among others */
+    bool dry_run;     /* say the outcome, counts and conflicts, and change nothing */
+    pf_id operation;  /* nil: none given */
     pf_id if_head;
     const char *message;
     ad_review review;     /* reads the warnings in the result */

@@ -56,7 +56,7 @@ static sluice_status read_commit(push_job *job, sluice_error *err)
     return push_fail_malformed("it is not one complete commit", err);
 }
 
-/* Sets options->pushed. */
+/* Also tells `options` of its commit. */
 static sluice_status create_branch(st_graph *graph, push_job *job, co_merge_options *options, wk_executor *executor,
                                    sluice_error *err)
 {
@@ -76,6 +76,7 @@ static sluice_status create_branch(st_graph *graph, push_job *job, co_merge_opti
     PF_TRY(co_attempt_make(graph, &attempt, err));
     const sluice_status status = co_write_run(graph, &request, &attempt, executor, &ad_push, job, &receipt, err);
     options->pushed = receipt.commit;
+    options->pushes_sync = strcmp(job->received.sent.commit.kind, "sync") == 0;
     (void)co_attempt_finish(graph, &attempt, NULL); /* what it cannot remove is gc's */
     if (status == SLUICE_NOT_FOUND)
         pf_hint(err, "the origin no longer has the commit that the clone has fetched; pull, and push again");

@@ -152,7 +152,7 @@ static sluice_status send_difference(pusher *push, st_snapshot *base, st_snapsho
     if (!op_given(call, "message") && lead.messages[0])
         op_set_text(request, "message", lead.messages);
     op_set(request, "op-id")->id = st_push_operation(st_graph_id(call->graph), &st_snapshot_view(head)->head);
-    st_push_request rows = {base, head, mark, lead.may_restore};
+    st_push_request rows = {base, head, mark, lead.may_restore, lead.may_replace};
     sluice_status status = send_frames(push, &rows, request, err);
     if (status != SLUICE_OK && pf_has_detail(err, CO_PUSH_NEEDS_TABLES, "true") && !rows.may_restore) {
         pf_error_clear(err);

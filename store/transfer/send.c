@@ -304,11 +304,16 @@ static sluice_status advance(st_sender *sender, const history *branch, place at,
                                    &sender->to, err);
 }
 
+static bool is_received_whole(const st_commit *commit)
+{
+    const pf_sha256 whole = st_received_request(true);
+    return pf_sha256_equal(&commit->request, &whole);
+}
+
 /* A commit that this graph has itself received whole may stand for a purge. */
 static bool may_erase(const st_commit *commit)
 {
-    const pf_sha256 whole = st_received_request(true);
-    return is_of_kind(commit, "purge") || pf_sha256_equal(&commit->request, &whole);
+    return is_of_kind(commit, "purge") || is_received_whole(commit);
 }
 
 static sluice_status send_commit(st_sender *sender, history *branch, place at, sluice_error *err)
@@ -330,6 +335,9 @@ static sluice_status send_commit(st_sender *sender, history *branch, place at, s
         sender->from = NULL;
     }
     sent.is_whole = !sender->from;
+    /* A writable clone takes a purge for a commit that changes no row, but one that was received may stand for others. */
+    if (is_received_whole(sender->commit) && !pf_id_is_nil(&branch->request->push))
+        memcpy(sent.commit.kind, "merge", sizeof "merge");
     PF_TRY(put_commit(sender, &sent, err));
     if (!sent.is_whole)
         PF_TRY(put_evidence(sender, err));
@@ -409,16 +417,18 @@ sluice_status st_send_commits(st_graph *graph, const st_send_request *request, p
 sluice_status st_send_push(st_graph *graph, const st_push_request *request, pf_output *out, sluice_error *err)
 {
     const st_view *to = st_snapshot_view(request->to);
-    const st_sent_commit sent = {.commit = {.id = to->head,
-                                            .kind = "merge",
-                                            .time_us = to->head_time_us,
-                                            .parents = {st_snapshot_view(request->from)->head}}};
+    st_sent_commit sent = {.commit = {.id = to->head,
+                                      .kind = "merge",
+                                      .time_us = to->head_time_us,
+                                      .parents = {st_snapshot_view(request->from)->head}}};
     st_sender sender = {.graph = graph,
                         .out = out,
                         .may_restore = request->may_restore,
                         .commit = &sent.commit,
                         .from = request->from,
                         .to = request->to};
+    if (request->may_replace)
+        memcpy(sent.commit.kind, "sync", sizeof "sync");
     sluice_status status = put_commit(&sender, &sent, err);
     if (status == SLUICE_OK && request->mark[0])
         status = st_frame_put(out, "mark", request->mark, strlen(request->mark), err);

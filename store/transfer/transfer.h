@@ -92,6 +92,7 @@ typedef struct st_push_request {
     st_snapshot *from, *to; /* a commit of the origin, and one that has it in its history */
     const char *mark;       /* of the commits between them, as of a merge; may be empty */
     bool may_restore;       /* the origin's files may hold a property that `to` adds, so such a table is sent in full */
+    bool may_replace;       /* one of those commits may have replaced a table, so the push has the kind "sync" */
 } st_push_request;
 sluice_status st_send_push(st_graph *graph, const st_push_request *request, pf_output *out, sluice_error *err);
 /* Do all files with the rows of this table stay right under the newer schema, provided that they have no column of an added

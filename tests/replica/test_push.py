@@ -131,6 +131,15 @@ class Pushes(ReplicaTest):
         self.assertIn("sluice pull", result.err)
         self.assertEqual(self.done("checkpoint", "list", "A", "--json").lines, [])
 
+    def test_two_syncs_that_meet_at_the_origin_double_no_edge(self) -> None:
+        self.clone("A", "B")
+        for clone in "AB":
+            self.done("load", clone, "K=" + self.write("k.csv", "from,to,w\n1,2,3\n2,3,4\n"), "--mode", "sync")
+        self.run_program("push", "A", env={"SLUICE_FAILPOINT": "push.after_checkpoint=kill@1"})
+        self.push("B")
+        self.push("A", "--merge")  # which first repeats the push that lacks B's
+        self.assertEqual([self.done("count", graph, "--json").document["K"] for graph in "GA"], [2, 2])
+
     def test_a_copy_of_a_clone_is_refused_once_the_other_has_pushed(self) -> None:
         self.clone("A")
         self.done("query", "A", EDGE % 1)
