@@ -112,8 +112,11 @@ static sluice_status take_arguments(void *info, bound_history *bound, sluice_err
             continue;
         void *value = argument_names[i] ? duck.bind_get_named_parameter(info, argument_names[i])
                                         : duck.bind_get_parameter(info, i);
-        bound->is_empty |= (i == FIRST_KEY || i == SECOND_KEY) && value && duck.is_null_value(value);
+        const bool is_null = value && duck.is_null_value(value), is_key = i == FIRST_KEY || i == SECOND_KEY;
+        bound->is_empty |= is_key && is_null;
         PF_TRY(sql_take_argument(value, false, &bound->arguments[i], err));
+        if (argument_names[i] && is_null && !is_key)
+            return sql_refuse_null(bound->function->name, argument_names[i], err);
         if (!argument_names[i] && !text_of(bound, i))
             return pf_fail(err, SLUICE_USAGE, "argument %u of %s is NULL", (unsigned)i + 1, bound->function->name);
     }

@@ -103,6 +103,11 @@ static sluice_status open_fixed(sql_session *session, sql_place place, st_snapsh
     return open_commit(session, commit, ret_snapshot, err);
 }
 
+sluice_status sql_refuse_null(const char *function, const char *parameter, sluice_error *err)
+{
+    return pf_fail(err, SLUICE_USAGE, "the parameter %s of %s is NULL", parameter, function);
+}
+
 sluice_status sql_open_place(sql_session *session, sql_place place, st_snapshot **ret_snapshot, sluice_error *err)
 {
     st_origin origin;

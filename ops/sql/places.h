@@ -20,6 +20,8 @@ typedef struct sql_place {
 /* Call it within the session, under its lock or while no statement runs. The session owns the snapshot. It fails as `--at`
  * does, and with PERMISSION beyond a token's limit. */
 sluice_status sql_open_place(sql_session *session, sql_place place, st_snapshot **ret_snapshot, sluice_error *err);
+/* USAGE, for a parameter that is NULL. Its default would turn a failed lookup of a place into a read of the head. */
+sluice_status sql_refuse_null(const char *function, const char *parameter, sluice_error *err);
 /* Before the call ends, and after all that reads them is closed. It may be repeated. */
 void sql_close_places(sql_session *session);
 

@@ -117,6 +117,16 @@ static sluice_status open_filter(table *bound, const char *where, const char *pa
     return status;
 }
 
+static sluice_status check_place_given(void *info, const char *parameter, sluice_error *err)
+{
+    void *value = duck.bind_get_named_parameter(info, parameter);
+    const bool is_null = value && duck.is_null_value(value);
+
+    if (value)
+        duck.destroy_value(&value);
+    return is_null ? sql_refuse_null("scan", parameter, err) : SLUICE_OK;
+}
+
 static sluice_status bind_type(void *info, sql_session *session, const char *name, sql_place place, const char *where,
                                const char *parameters, sluice_error *err)
 {
@@ -125,6 +135,8 @@ static sluice_status bind_type(void *info, sql_session *session, const char *nam
         return pf_fail_memory(err);
     duck.bind_set_bind_data(info, bound, release);
     bound->session = session;
+    PF_TRY(check_place_given(info, "at", err));
+    PF_TRY(check_place_given(info, "branch", err));
     PF_TRY(sql_open_table(session, name, place, &bound->use, err));
     PF_TRY(sql_describe_table(session, bound->use, err));
     if (where)
