@@ -170,12 +170,23 @@ static void end_job(receive_job *job)
         (void)co_attempt_finish(job->graph, &job->downloads, NULL); /* what it cannot remove is gc's */
 }
 
+/* A clone that begins later than its origin has an empty first state, which the origin never had there. */
+static sluice_status expire_own_root(st_graph *graph, sluice_error *err)
+{
+    st_log *log = NULL;
+    PF_TRY(st_graph_log(graph, ST_MAIN_INCARNATION, &log, err));
+    PF_TRY(st_log_refresh(log, err));
+    return co_gc_with(graph, &(co_gc_options){.keep = st_log_end(log).number - 1}, &(co_gc_report){0}, err);
+}
+
 sluice_status co_clone(pf_volume *volume, const st_remote *remote, uint64_t depth, const co_origin *origin,
                        co_pull_report *ret_report, sluice_error *err)
 {
     receive_job job = begin_job(NULL, remote, origin, ret_report);
-    const sluice_status status = run_rounds(&job, &volume, depth, err);
+    sluice_status status = run_rounds(&job, &volume, depth, err);
     end_job(&job);
+    if (status == SLUICE_OK && ret_report->has_jumped)
+        status = expire_own_root(job.graph, err);
     st_graph_close(job.graph);
     pf_volume_close(volume);
     return status;

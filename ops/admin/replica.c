@@ -309,6 +309,8 @@ static sluice_status change_link(op_origin *origin, sluice_error *err)
     if (moves) {
         PF_TRY(op_origin_set_source(&origin->remote, op_text(call, "set-url"), err));
         PF_TRY(co_pull_measure(call->graph, &origin->remote, &transport, &report, err));
+        if (pf_id_equal(&report.origin.graph, st_graph_id(call->graph)))
+            return pf_fail(err, SLUICE_USAGE, "a graph cannot be its own origin");
         origin->remote.graph = report.origin.graph;
     }
     PF_TRY(st_remote_store(call->graph, op_given(call, "detach") ? NULL : &origin->remote, err));

@@ -15,6 +15,7 @@
 #include "store/schema/convert.h"
 #include "store/state/expired.h"
 #include "store/state/lineage.h"
+#include "store/transfer/transfer.h"
 #include <stdio.h>
 
 struct op_trail {
@@ -459,6 +460,8 @@ static sluice_status examine_commit(op_trail *trail, sluice_error *err)
     PF_TRY(st_watch_step(trail->request.watch, 0, err));
     PF_TRY(weigh_edits(trail, &matters, err));
     op_trail_copy_commit(&trail->walk.generation, trail->walk.index, &trail->event.commit);
+    if (st_commit_follows_gap(trail->commit))
+        return end_as_expired(trail, err);
     PF_TRY(st_lineage_next(&trail->walk, &trail->commit, err));
     if (!trail->commit || !pf_id_equal(&trail->commit->id, &parent)) /* gc has dropped its metadata */
         return end_as_expired(trail, err);
@@ -505,13 +508,24 @@ static sluice_status begin_walk(op_trail *trail, sluice_error *err)
 
 /* ---- the trail ---- */
 
+/* In an open graph, any name would open as an empty label of the wanted kind, which would hide a wrong number of keys. */
+static st_wanted choose_kind(const op_trail_request *request, st_wanted wanted)
+{
+    const st_schema *schema = st_snapshot_view(request->anchor)->schema;
+    char label[ST_LABEL_NAME_BYTES];
+    if (st_spell_label(schema, request->name, wanted, label))
+        return wanted;
+    return st_spell_label(schema, request->name, ST_WANT_ANY, label) ? ST_WANT_ANY : wanted;
+}
+
 static sluice_status open_name(op_trail *trail, sluice_error *err)
 {
     const op_trail_request *request = &trail->request;
     st_wanted wanted = request->keys[0] ? ST_WANT_NODES : ST_WANT_ANY;
     if (request->keys[1])
         wanted = ST_WANT_EDGES;
-    const sluice_status status = st_source_open_given(request->anchor, request->name, wanted, &trail->named, err);
+    const sluice_status status =
+        st_source_open_given(request->anchor, request->name, choose_kind(request, wanted), &trail->named, err);
     if (status == SLUICE_USAGE && err)
         trail->unknown = *err;
     if (status != SLUICE_OK)

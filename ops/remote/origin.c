@@ -5,6 +5,7 @@
 #include "ops/remote/remote.h"
 #include "platform/files/real_path.h"
 #include "platform/process/interruption.h"
+#include "platform/reason.h"
 #include "platform/s3/s3.h"
 #include "store/format/utf8.h"
 #include <stdio.h>
@@ -74,6 +75,8 @@ static sluice_status ask(op_origin *origin, op_call *request, pf_output *out, sl
     const sluice_status status = op_run(request, err);
     if (status != SLUICE_OK)
         op_origin_close(origin);
+    if (status != SLUICE_OK && pf_error_is(err, PF_REASON_NO_BRANCH)) /* its hint would name the clone */
+        pf_hint(err, "the origin, %.400s, lacks that branch", origin->remote.source);
     return status;
 }
 

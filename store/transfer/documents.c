@@ -69,6 +69,18 @@ pf_sha256 st_received_request(bool is_whole)
     return pf_sha256_of(text, strlen(text));
 }
 
+pf_sha256 st_gap_request(void)
+{
+    static const char text[] = "sluice-received/1 gap";
+    return pf_sha256_of(text, sizeof text - 1);
+}
+
+bool st_commit_follows_gap(const st_commit *commit)
+{
+    const pf_sha256 gap = st_gap_request();
+    return pf_sha256_equal(&commit->request, &gap);
+}
+
 sluice_status st_sender_put_document(st_sender *sender, const char *name, const st_field *fields, const void *value,
                                      sluice_error *err)
 {

@@ -202,8 +202,10 @@ static sluice_status put_commit(st_sender *sender, sluice_error *err)
     const char *notes = notes_of(sender->to);
     const bool has_schema =
         !sender->from || !pf_sha256_equal(&st_snapshot_view(sender->from)->schema_identity, &to->schema_identity);
-    PF_TRY(st_sender_put_document(sender, "commit", st_sent_commit_fields,
-                                  &(st_sent_commit){*sender->commit, .is_whole = !sender->from}, err));
+    st_sent_commit sent = {*sender->commit, .is_whole = !sender->from};
+    if (st_commit_follows_gap(sender->commit)) /* so the receiver records the gap too */
+        sent.commit.parents[0] = (pf_id){0};
+    PF_TRY(st_sender_put_document(sender, "commit", st_sent_commit_fields, &sent, err));
     if (has_schema) {
         sender->scratch.length = 0;
         PF_TRY(st_schema_encode(to->schema, &sender->scratch, err));
@@ -228,7 +230,8 @@ static sluice_status advance(st_sender *sender, const history *branch, place at,
 static bool may_erase(const st_commit *commit)
 {
     const pf_sha256 whole = st_received_request(true);
-    return strcmp(commit->kind, "purge") == 0 || pf_sha256_equal(&commit->request, &whole);
+    return strcmp(commit->kind, "purge") == 0 || pf_sha256_equal(&commit->request, &whole) ||
+           st_commit_follows_gap(commit);
 }
 
 static sluice_status send_commit(st_sender *sender, history *branch, place at, sluice_error *err)

@@ -53,6 +53,10 @@ extern const st_field st_sent_head_fields[], st_sent_commit_fields[], st_sent_ta
 
 /* The request digest under which a receiver stores a commit. It tells the receiver's own clones that the commit was whole. */
 pf_sha256 st_received_request(bool is_whole);
+/* The digest of a whole commit whose parent the receiver never had. It also holds the changes of that *gap*, so it is no evidence of
+ * who made them. */
+pf_sha256 st_gap_request(void);
+bool st_commit_follows_gap(const st_commit *commit);
 
 typedef struct st_send_request {
     const char *branch;

@@ -240,7 +240,7 @@ class Commands(ReplicaTest):
         self.insert(1002)
         self.done("gc", "G", "--keep", "1")
         for name in replicas:
-            self.assertEqual(self.pull(name)["skipped_history"], name == "late", name)
+            self.assertEqual(self.pull(name)["skipped_history"], name != "R", name)
             self.assertEqual(self.holders(name, SECRET), [], name)
         self.assertEqual(self.pull("archive")["expired"], 0)
         self.assertIn(SECRET, self.done("get", "archive", "P", "1000", "--at", "3").out)
