@@ -16,8 +16,9 @@
 #include "store/value/quantity.h"
 #include <string.h>
 
-#define WORKER_BYTES (UINT64_C(32) << 20) /* that are worth a worker */
-#define GRACE_NS     INT64_C(1000000000)  /* for the last round */
+#define WORKER_BYTES                                                                                                   \
+    (UINT64_C(4) << 20)              /* that are worth a worker, since packed ones take five times as long to verify */
+#define GRACE_NS INT64_C(1000000000) /* for the last round */
 
 static const op_field fields[] = {
     {"destination", 0, OP_TEXT, "DEST",

@@ -13,6 +13,8 @@
 #include "worker/load/stream.h"
 
 #define PIECE_KEYS        (UINT64_C(1) << 19)
+#define SHARED_PIECE_KEYS (UINT64_C(1) << 16) /* are worth a task, up to SHARED_PIECES: each task decodes all keys */
+#define SHARED_PIECES     8u
 #define PIECE_BYTES_MIN   (UINT64_C(1) << 20)
 #define PIECE_BYTES_MAX   (UINT64_C(128) << 20)
 #define FORCED_PIECE_KEYS 64u /* so that tests have several pieces */
@@ -151,6 +153,8 @@ uint32_t wk_key_pieces_choose(wk_key_size size)
     uint32_t count = 1;
 
     while (count < WK_KEY_PIECES_MAX && (size.keys / count > PIECE_KEYS || wk_key_pieces_bytes(size) / count > room))
+        count *= 2;
+    while (count < SHARED_PIECES && size.keys / count > SHARED_PIECE_KEYS)
         count *= 2;
     while (st_packing_is_forced() && count < FORCED_PIECES_MAX && size.keys / count > FORCED_PIECE_KEYS)
         count *= 2;
