@@ -304,16 +304,11 @@ static sluice_status advance(st_sender *sender, const history *branch, place at,
                                    &sender->to, err);
 }
 
-static bool is_received_whole(const st_commit *commit)
-{
-    const pf_sha256 whole = st_received_request(true);
-    return pf_sha256_equal(&commit->request, &whole);
-}
-
 /* A commit that this graph has itself received whole may stand for a purge. */
 static bool may_erase(const st_commit *commit)
 {
-    return is_of_kind(commit, "purge") || is_received_whole(commit);
+    const pf_sha256 whole = st_received_request(true);
+    return is_of_kind(commit, "purge") || pf_sha256_equal(&commit->request, &whole) || st_commit_follows_gap(commit);
 }
 
 static sluice_status send_commit(st_sender *sender, history *branch, place at, sluice_error *err)
@@ -335,9 +330,8 @@ static sluice_status send_commit(st_sender *sender, history *branch, place at, s
         sender->from = NULL;
     }
     sent.is_whole = !sender->from;
-    /* A writable clone takes a purge for a commit that changes no row, but one that was received may stand for others. */
-    if (is_received_whole(sender->commit) && !pf_id_is_nil(&branch->request->push))
-        memcpy(sent.commit.kind, "merge", sizeof "merge");
+    if (st_commit_follows_gap(sender->commit)) /* so the receiver records the gap too */
+        sent.commit.parents[0] = (pf_id){0};
     PF_TRY(put_commit(sender, &sent, err));
     if (!sent.is_whole)
         PF_TRY(put_evidence(sender, err));

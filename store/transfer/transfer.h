@@ -60,6 +60,10 @@ extern const st_field st_sent_head_fields[], st_sent_commit_fields[], st_sent_ta
 
 /* The request digest under which a receiver stores a commit. It tells the receiver's own clones that the commit was whole. */
 pf_sha256 st_received_request(bool is_whole);
+/* The digest of a whole commit whose parent the receiver never had. It also holds the changes of that *gap*, so it is no evidence of
+ * who made them. */
+pf_sha256 st_gap_request(void);
+bool st_commit_follows_gap(const st_commit *commit);
 
 /* The operation id under which an origin merges this commit of this clone. Its first half depends only on the clone. */
 pf_id st_push_operation(const pf_id *clone, const pf_id *commit);
