@@ -94,7 +94,7 @@ static sluice_status create_graph(receive_job *job, pf_volume **volume, sluice_e
     if (!first.sent.is_whole)
         PF_GOTO(status, done, receive_fail_order(err));
     PF_GOTO(status, done, st_schema_decode(first.schema.bytes, (size_t)first.schema.size, &schema, err));
-    const bool is_root = pf_id_is_nil(&first.sent.commit.parents[0]) && first.tables.length == 0;
+    const bool is_root = strcmp(first.sent.commit.kind, "init") == 0 && first.tables.length == 0;
     const st_commit root = {.id = is_root ? first.sent.commit.id : pf_id_new(), .time_us = first.sent.commit.time_us};
     PF_GOTO(status, done, st_graph_init_clone(*volume, schema, &root, remote.is_writable, err));
     status = co_graph_open_on(*volume, PF_WRITE, &ad_registry, &job->graph, err);
@@ -104,6 +104,7 @@ static sluice_status create_graph(receive_job *job, pf_volume **volume, sluice_e
     remote.graph = job->report->origin.graph;
     PF_GOTO(status, done, st_remote_store(job->graph, &remote, err));
     job->report->commits = is_root;
+    job->has_own_root = !is_root;
     if (is_root)
         job->frames = rest;
     job->report->head = root.id;
@@ -248,7 +249,7 @@ sluice_status co_clone(pf_volume *volume, const st_remote *remote, uint64_t dept
     if (status == SLUICE_OK && remote->is_writable)
         status = co_branch_create(job.graph, &tracking, &(co_branch_receipt){0}, err);
     end_job(&job);
-    if (status == SLUICE_OK && ret_report->has_jumped)
+    if (status == SLUICE_OK && job.has_own_root)
         status = expire_own_root(job.graph, err);
     st_graph_close(job.graph);
     pf_volume_close(volume);

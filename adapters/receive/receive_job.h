@@ -15,6 +15,7 @@ typedef struct receive_job {
     const co_origin *origin;
     const char *branch; /* that receives */
     st_history pushed;  /* of the pending push */
+    bool has_own_root;  /* the clone began with an empty commit that the origin does not have */
     co_pull_report *report;
     wk_executor executor;
     co_attempt downloads; /* its directory keeps files from gc until their commit is due; no lock: none was needed */

@@ -10,7 +10,7 @@ from compat.freeze import freeze
 from compat.recording import RELEASES, Session, pack, shape
 
 SCHEMA = {"nodes": {"P": {"key": "id", "properties": {"id": "int64"}}}}
-READS = ("scan G P --columns _row_id,id", "count G --at 2")
+READS = ("scan G P --columns _row_id,id", "count G --at 2", "sql G -- SELECT change FROM changes('P')")
 COMMANDS = (
     "verify G",
     *READS,
@@ -32,6 +32,10 @@ class Freezer(Session):  # type: ignore[misc]
         self.done("branch", "create", "origin", "side")
         self.done("query", "origin", "CREATE (:P {id: 3})", "--branch", "side")
         self.done("merge", "origin", "side")
+        self.done("pull", "G")
+        for key in 5, 6:  # the replica skips the first of these commits
+            self.done("query", "origin", f"CREATE (:P {{id: {key}}})")
+        self.done("gc", "origin", "--keep", "1")
         self.done("pull", "G")
         shutil.rmtree(root / "origin")
         link = root / "G/origin.json"

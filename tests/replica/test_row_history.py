@@ -35,6 +35,23 @@ class SkippedCommits(ReplicaTest):
         self.pull("R")
         self.check_blame("S")
 
+    def test_a_later_gap_leaves_the_first_commits(self):
+        self.make_origin()
+        self.done("clone", "G", "R", "--replica", "--expiry", "local")
+        self.change_two_rows()
+        self.done("gc", "G", "--keep", "1")
+        self.pull("R")
+        self.done("clone", "R", "S", "--replica", "--expiry", "local")
+        self.assertEqual(self.done("diff", "S", "1", "2").out, self.done("diff", "R", "1", "2").out)
+
+    def test_a_gap_before_an_empty_state_is_no_first_commit(self):
+        self.make_origin()
+        self.done("query", "G", "MATCH (n) DETACH DELETE n", "-m", "wipe")
+        self.done("clone", "G", "R", "--replica", "--depth", "1")
+        self.done("clone", "R", "S", "--replica")
+        commits = self.done("sql", "S", "SELECT kind, message FROM commits() LIMIT 1", "--format", "jsonl").lines
+        self.assertEqual(commits, [{"kind": "query", "message": "wipe"}])
+
     def test_one_key_does_not_name_relationships(self):
         self.done("init", "G", "--open")
         self.done("query", "G", "CREATE (:P {k: 'a'})-[:R]->(:P {k: 'b'})")
