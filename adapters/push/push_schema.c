@@ -13,6 +13,9 @@
 #include "store/schema/grow.h"
 #include <stdlib.h>
 
+/* Retired ids are no change of shape, and an undone change leaves some. But every later schema inherits them. */
+#define WRITERS_RETIRED_MAX 4096u
+
 /* A counted id that this graph has yet to hand out would later mean two things. */
 static bool is_usable(uint64_t id, uint64_t first, uint64_t next)
 {
@@ -64,8 +67,10 @@ sluice_status push_read_schema(push_plan *plan, sluice_error *err)
     PF_TRY(check_as_file(plan->schema, err));
     PF_TRY(st_schema_inherit_retired(plan->schema, older, err));
     PF_TRY(st_schema_compare(older, plan->schema, &plan->evolution, err));
-    if (!plan->job->push->keeps_schema || plan->evolution.count == 0 ||
-        co_statements_may_make(older, plan->schema, &plan->evolution))
+    const uint32_t retired = plan->schema->retired_count;
+    const bool may_retire = retired <= older->retired_count || retired <= WRITERS_RETIRED_MAX;
+    const bool may_evolve = plan->evolution.count == 0 || co_statements_may_make(older, plan->schema, &plan->evolution);
+    if (!plan->job->push->keeps_schema || (may_retire && may_evolve))
         return SLUICE_OK;
     pf_fail(err, SLUICE_PERMISSION, "the push changes the schema, which needs the role admin");
     pf_hint(err, "use a token with the role admin, or undo that change in the clone");

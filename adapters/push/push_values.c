@@ -6,9 +6,12 @@
  */
 #include "adapters/push/push_job.h"
 #include "platform/array.h"
+#include "platform/check.h"
 #include "store/arrow/list.h"
 #include "store/format/utf8.h"
 #include "store/fragment/fragment_format.h"
+#include "store/fragment/key.h"
+#include "store/fragment/key_set.h"
 #include "store/fragment/row_block.h"
 #include "store/state/codec.h"
 #include "store/value/value.h"
@@ -58,13 +61,27 @@ static bool has_valid_items(st_type type, st_datum rest)
     return rest.length == 0 && st_items_check_count(type, count, NULL) == SLUICE_OK;
 }
 
+/* Readers print stored JSON as it is, so a line end in it would break their JSON Lines. */
+static bool is_compact_json(st_datum value)
+{
+    const uint8_t *text = value.bytes;
+    bool is_quoted = false, is_escaped = false;
+    for (size_t i = 0; i < value.length; i++) {
+        if (text[i] < ' ' || (text[i] == ' ' && !is_quoted))
+            return false;
+        is_quoted ^= text[i] == '"' && !is_escaped;
+        is_escaped = text[i] == '\\' && !is_escaped;
+    }
+    return value.length > 0;
+}
+
 /* `_extra` nests values that may be as deep as the limit, so the check of its property parses it. */
 static sluice_status check_datum(block_check *block, st_type type, st_datum value, bool is_hidden, sluice_error *err)
 {
     st_datum parsed = value;
     bool is_valid = st_type_has_items(type) ? has_valid_items(type, value) : is_scalar(type, value);
     if (type == ST_JSON)
-        is_valid = value.length > 0 && st_utf8_is_valid(value.bytes, value.length);
+        is_valid = is_compact_json(value) && st_utf8_is_valid(value.bytes, value.length);
     if (type == ST_JSON && is_valid && !is_hidden)
         PF_TRY(st_datum_parse(type, (st_text_style){0}, value.bytes, value.length, &block->room, &parsed, err));
     if (is_valid && parsed.bytes)
@@ -105,6 +122,32 @@ static sluice_status check_column(block_check *block, const st_property *propert
         status = check_values(block, &check, spec->name, column, err);
     wk_check_free(&check);
     return status;
+}
+
+static sluice_status check_key_lengths(const block_check *block, const st_column *const *key, uint32_t count,
+                                       sluice_error *err)
+{
+    if (count == 0 || st_key_hash_is_exact(key, count))
+        return SLUICE_OK;
+    for (uint64_t row = 0; row < key[0]->length; row++)
+        if (st_key_bytes(key, count, row, NULL, 0) > ST_KEY_BYTES_MAX)
+            return pf_fail(err, SLUICE_CONSTRAINT_CHECK, "a pushed row of %s has a key of more than %u bytes",
+                           block->type->name, ST_KEY_BYTES_MAX);
+    return SLUICE_OK;
+}
+
+/* An edge's endpoints and its own key are limited separately. */
+static sluice_status check_keys(const block_check *block, uint32_t ends, sluice_error *err)
+{
+    const st_column *key[ST_KEY_MEMBERS_MAX];
+    PF_ALWAYS(block->type->key_count <= ST_KEY_MEMBERS_MAX);
+    for (uint32_t i = 0; i < ends; i++) {
+        key[0] = &block->columns[i];
+        PF_TRY(check_key_lengths(block, key, 1, err));
+    }
+    for (uint32_t i = 0; i < block->type->key_count; i++)
+        key[i] = &block->columns[ends + block->type->key[i]];
+    return check_key_lengths(block, key, block->type->key_count, err);
 }
 
 /* ---- the block ---- */
@@ -179,6 +222,7 @@ static sluice_status check_block(block_check *block, const st_fragment_info *sen
         for (uint32_t member = 0; member < column->child_count; member++)
             PF_TRY(check_column(block, NULL, &block->specs[i], &column->children[member], err));
     }
+    PF_TRY(check_keys(block, ends, err));
     PF_TRY(add_row_ids(block, sent->rows, err));
     PF_TRY(st_watch_step(block->plan->job->watch, sent->rows, err));
     return encode_again(block, sent->rows, ret_add, err);

@@ -226,6 +226,34 @@ class Forged(ReplicaTest):
             self.assertLess(self.offer(bytes(damaged)).status, 500, bytes(damaged))
         self.clean()
 
+    def test_a_push_has_the_limits_of_a_load(self) -> None:
+        properties = {"a": "string", "b": "string", "j": "json?"}
+        self.init({"nodes": {"P": {"key": "a", "properties": properties}}})
+        self.serve_graph()
+        self.before = self.log("G")
+        row = {"a": "x", "b": "y", "j": {'say "a b"\\': 1234567}}
+        frames = self.record("load", "G", "P=" + self.write("p.jsonl", json.dumps(row)))
+        valid = join_frames(frames)
+        for spaced in b"\n234567", b" 234567":
+            self.check_refused("CONSTRAINT_TYPE", valid.replace(b"1234567}", spaced + b"}"))
+
+        self.done("branch", "create", "G", "side")
+        rekeyed = {"nodes": {"P": {"key": "b", "properties": properties}}}
+        self.done("schema", "apply", "G", self.write("next.json", json.dumps(rekeyed)), "--branch", "side")
+        base = self.log("G", "--branch", "side")[0][0]
+        self.done("load", "G", "P=" + self.write("p.csv", f"a,b\n{'x' * 1021},y\n"), "--branch", "side")
+        long_key = split_frames(self.ok("GET", "commits", token="side-only", branch="side", since=base).body)
+        self.done("branch", "delete", "G", "side")
+        rows = [frame for frame in long_key if frame[0] in ("table", "add", "rows")]
+        self.check_refused("CONSTRAINT_CHECK", join_frames([frames[0], *rows]))
+
+        stored = dict(split_frames(self.ok("GET", "commits", token="limited", branch="main").body))["schema"]
+        retired = [str(2**40 + i) for i in range(5000)]
+        bloated = {"format": "sluice-schema/3", "retired": retired, "types": json.loads(stored)["types"]}
+        schema = json.dumps(bloated, separators=(",", ":")).encode() + stored[len(stored.rstrip()) :]
+        self.check_refused("PERMISSION", join_frames([frames[0], ("schema", schema)]), token="writer")
+        self.assertEqual(self.offer(valid, token="writer").status, 200)
+
     def test_a_schema_cannot_show_dropped_values_or_skip_a_check(self) -> None:
         schema = json.dumps(STRICT)
         self.init(json.loads(schema.replace('"name": "string"', '"name": "string", "hidden": "string?"')))
