@@ -64,8 +64,10 @@ typedef struct co_merge_options {
     bool delete_source;
     pf_id pushed;     /* nil, or the checked commit of a push, which must be the source's head (exchange.h) */
     bool pushes_sync; /* that commit stands for a sync or an overwrite, perhaps among others */
-    bool dry_run;     /* say the outcome, counts and conflicts, and change nothing */
-    pf_id operation;  /* nil: none given */
+    /* Nil, or a head of the target and one of the source that have equal rows, so a fast-forward need not compare them. */
+    pf_id equal_heads[2];
+    bool dry_run;    /* say the outcome, counts and conflicts, and change nothing */
+    pf_id operation; /* nil: none given */
     pf_id if_head;
     const char *message;
     ad_review review;     /* reads the warnings in the result */

@@ -250,7 +250,7 @@ static sluice_status merge_fetched(const puller *pull, sluice_error *err)
     op_call *call = pull->origin.call;
     co_merge_result result = {0};
     PF_TRY(PF_FAILPOINT(PULL_BEFORE_MERGE, err));
-    sluice_status status = op_origin_merge(call, op_text(call, "message"), &result, err);
+    sluice_status status = op_origin_merge(call, (op_pull_merge){.message = op_text(call, "message")}, &result, err);
     if (status == SLUICE_OK) {
         put_transfer_members(op_begin(call), &pull->origin.remote, &pull->report, call->began_ns);
         op_put_merge(call, &result);

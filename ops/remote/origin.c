@@ -150,18 +150,20 @@ sluice_status op_origin_fetch(op_origin *origin, co_pull_report *ret_report, slu
 }
 
 static sluice_status merge_tracking(op_call *call, const co_merge_options *shared, wk_executor *executor,
-                                    co_merge_result *ret_result, void *message, sluice_error *err)
+                                    co_merge_result *ret_result, void *context, sluice_error *err)
 {
+    const op_pull_merge *merge = context;
     co_merge_options options = *shared;
     options.source = ST_TRACKING_BRANCH;
     options.into = op_branch(call);
-    options.message = *(const char **)message;
+    options.message = merge->message;
+    memcpy(options.equal_heads, merge->equal_heads, sizeof options.equal_heads);
     return co_merge(call->graph, &options, executor, ret_result, err);
 }
 
-sluice_status op_origin_merge(op_call *call, const char *message, co_merge_result *result, sluice_error *err)
+sluice_status op_origin_merge(op_call *call, op_pull_merge merge, co_merge_result *result, sluice_error *err)
 {
-    return op_run_merge(call, merge_tracking, (void *)&message, result, err);
+    return op_run_merge(call, merge_tracking, &merge, result, err);
 }
 
 sluice_status op_origin_compare(st_graph *graph, const char *branch, uint64_t *ret_ahead, uint64_t *ret_behind,

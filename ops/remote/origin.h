@@ -27,9 +27,13 @@ sluice_status op_origin_ask(op_origin *origin, op_call *request, sluice_error *e
 sluice_status op_origin_lock(op_origin *origin, pf_file **ret_lock, sluice_error *err);
 /* Under that lock: receives the origin's commits. The report is also filled on failure. */
 sluice_status op_origin_fetch(op_origin *origin, co_pull_report *ret_report, sluice_error *err);
-/* op_run_merge of the tracking branch into the call's branch. The message may be NULL. */
+typedef struct op_pull_merge { /* as in co_merge_options */
+    const char *message;
+    pf_id equal_heads[2];
+} op_pull_merge;
+/* op_run_merge of the tracking branch into the call's branch. */
 struct co_merge_result;
-sluice_status op_origin_merge(op_call *call, const char *message, struct co_merge_result *result, sluice_error *err);
+sluice_status op_origin_merge(op_call *call, op_pull_merge merge, struct co_merge_result *result, sluice_error *err);
 /* Counts the commits with changes that only this branch of a writable clone has, and those that only the tracking branch has. */
 sluice_status op_origin_compare(st_graph *graph, const char *branch, uint64_t *ret_ahead, uint64_t *ret_behind,
                                 sluice_error *err);

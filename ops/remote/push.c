@@ -49,6 +49,8 @@ typedef struct pusher {
     uint64_t commits, bytes, inserted, updated, deleted;
     pf_id commit; /* the origin's last one */
     /* Of the push at hand: */
+    pf_id sent;            /* the clone's commit */
+    bool was_fast_forward; /* so the origin's commit has the same rows */
     pf_scratch *frames;
     sluice_error failure; /* of writing them */
     bool was_sent;
@@ -107,6 +109,8 @@ static sluice_status take_result(void *context, const st_node *document, sluice_
     const char *commit = op_member_text(op_member(document, "commit"), "id");
     if (!commit) /* it lists conflicts, which a pull shows from the clone's side */
         return SLUICE_OK;
+    const char *outcome = op_member_text(document, "outcome");
+    push->was_fast_forward = outcome && strcmp(outcome, co_merge_outcome_name(CO_MERGE_FAST_FORWARD)) == 0;
     push->inserted += op_member_number(document, "inserted");
     push->updated += op_member_number(document, "updated");
     push->deleted += op_member_number(document, "deleted");
@@ -147,6 +151,8 @@ static sluice_status send_difference(pusher *push, st_snapshot *base, st_snapsho
     PF_TRY(co_measure_lead(head, base, &lead, err));
     PF_TRY(co_find_merge_mark(head, base, &rules, mark, err));
     push->commits += lead.commits;
+    push->sent = st_snapshot_view(head)->head;
+    push->was_fast_forward = false;
     op_set_text(request, "branch", push->origin.remote.branch);
     op_set_text(request, "message", op_text(call, "message"));
     if (!op_given(call, "message") && lead.messages[0])
@@ -264,10 +270,14 @@ static sluice_status repeat_pending(pusher *push, sluice_error *err)
 }
 
 /* *ret_receipt is that of the clone's merge. The call has none, since its errors say whether the origin has committed. */
-static sluice_status pull_branch(op_call *call, co_receipt *ret_receipt, sluice_error *err)
+static sluice_status pull_branch(const pusher *push, co_receipt *ret_receipt, sluice_error *err)
 {
+    op_call *call = push->origin.call;
+    op_pull_merge merge = {0}; /* the message is for the origin's commit */
     co_merge_result result = {0};
-    const sluice_status status = op_origin_merge(call, NULL, &result, err); /* the message is for the origin's commit */
+    if (push->was_fast_forward)
+        merge = (op_pull_merge){.equal_heads = {push->sent, push->commit}};
+    const sluice_status status = op_origin_merge(call, merge, &result, err);
     if (call->receipt.committed)
         *ret_receipt = call->receipt;
     call->receipt = (co_receipt){0};
@@ -276,11 +286,12 @@ static sluice_status pull_branch(op_call *call, co_receipt *ret_receipt, sluice_
 }
 
 /* The origin has the push whatever becomes of this merge, which can conflict only with a concurrent write to the clone. */
-static void catch_up(op_call *call, co_receipt *ret_receipt)
+static void catch_up(const pusher *push, co_receipt *ret_receipt)
 {
+    op_call *call = push->origin.call;
     sluice_error failure = {0};
     call->merge = &(op_merge_sink){0}; /* so that no conflicts are printed */
-    if (pull_branch(call, ret_receipt, &failure) != SLUICE_OK)
+    if (pull_branch(push, ret_receipt, &failure) != SLUICE_OK)
         op_note(call, "warning: the origin has the push, but the clone's branch needs a pull: %s", failure.text);
     call->merge = NULL;
 }
@@ -312,13 +323,13 @@ static sluice_status push_branch(pusher *push, co_receipt *merged, sluice_error 
         return SLUICE_OK;
     }
     if (behind == 0 || op_given(call, "merge"))
-        PF_TRY(pull_branch(call, merged, err));
+        PF_TRY(pull_branch(push, merged, err));
     if (ahead == 0)
         return SLUICE_OK;
     PF_TRY(co_checkpoint_create(call->graph, &checkpoint, &(co_checkpoint_receipt){0}, err));
     PF_TRY(PF_FAILPOINT(PUSH_AFTER_CHECKPOINT, err));
     PF_TRY(complete_push(push, true, &(bool){false}, err));
-    catch_up(call, merged);
+    catch_up(push, merged);
     return SLUICE_OK;
 }
 

@@ -131,6 +131,20 @@ class Pushes(ReplicaTest):
         self.assertIn("sluice pull", result.err)
         self.assertEqual(self.done("checkpoint", "list", "A", "--json").lines, [])
 
+    def test_the_merge_after_a_push_counts_only_the_rows_of_others(self) -> None:
+        self.clone("A")
+        for first, others in (2000, 0), (20000, 1):
+            self.done("load", "A", self.people(range(first, first + 7000)))
+            pushing = self.start("push", "A", env={"SLUICE_FAILPOINT": "push.after_checkpoint=stop@1"})
+            self.stopped_process(pushing)
+            if others:
+                self.insert(1000)
+            pushing.send_signal(signal.SIGCONT)
+            self.assertEqual(self.finish(pushing).code, 0)
+            merge = self.done("log", "A", "--json").lines[0]
+            self.assertEqual((merge["kind"], merge["inserted"], merge["updated"]), ("merge", others, 0))
+            self.assertEqual(self.state("A"), self.state("G"))
+
     def test_two_syncs_that_meet_at_the_origin_double_no_edge(self) -> None:
         self.clone("A", "B")
         for clone in "AB":

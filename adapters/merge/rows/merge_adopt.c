@@ -81,10 +81,19 @@ static sluice_status count_change(void *context, const st_row_change *change, sl
     return SLUICE_OK;
 }
 
+static bool is_known_equal(const mrg_job *job)
+{
+    const pf_id *heads = job->options->equal_heads;
+    return pf_id_equal(&heads[0], &st_snapshot_view(job->write->base)->head) &&
+           pf_id_equal(&heads[1], &st_snapshot_view(job->source.snapshot)->head);
+}
+
 /* As `diff` counts them. No row is read if the source only added rows, or only removed some. */
 static sluice_status count_rows(mrg_job *job, uint64_t table, sluice_error *err)
 {
     st_diff_rows rows = {0};
+    if (is_known_equal(job))
+        return SLUICE_OK;
     sluice_status status = st_diff_candidates(job->write->base, job->source.snapshot, table, &rows, err);
     const st_diff_options options = {.from_rows = rows.from,
                                      .to_rows = rows.to,
