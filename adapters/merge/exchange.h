@@ -2,7 +2,7 @@
  * What a clone and its origin need of merges, beyond the merge itself (docs/internals/replicas.md "Push").
  *
  * A push stands for commits that the origin never sees, so it counts as a merged branch that gc has removed. The clone computes
- * the mark that such a merge would have. The origin checks the rows, for which no side of a merge vouches.
+ * the marks that such a merge would have. The origin checks the rows, for which no side of a merge vouches.
  */
 #ifndef ADAPTERS_MERGE_EXCHANGE_H
 #define ADAPTERS_MERGE_EXCHANGE_H
@@ -23,9 +23,9 @@ sluice_status co_measure_lead(st_snapshot *own, st_snapshot *other, co_lead *ret
 
 #define CO_MERGE_MARK_BYTES 40u
 /* The mark of a merge of `source` into `base`, which is in its history (sums/merge_counters.h); empty if it would have none. Of the
- * options, only the rules and the watch count. */
-sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const co_merge_options *options,
-                                 char ret_mark[CO_MERGE_MARK_BYTES], sluice_error *err);
+ * options, only the rules and the watch count. `replaced` gets the text of that merge's list (store/state/replacements.h). */
+sluice_status co_find_merge_marks(st_snapshot *source, st_snapshot *base, const co_merge_options *options,
+                                  char ret_mark[CO_MERGE_MARK_BYTES], pf_buffer *replaced, sluice_error *err);
 /* Has the text the form of such a mark? */
 bool co_is_merge_mark(const char *text, size_t length);
 

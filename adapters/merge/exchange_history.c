@@ -73,20 +73,21 @@ done:
     return status;
 }
 
-/* The part of a fast-forward's plan that its mark depends on. */
-static sluice_status plan_mark(mrg_job *job, st_history *target, sluice_error *err)
+/* The part of a fast-forward's plan that its marks depend on. */
+static sluice_status plan_marks(mrg_job *job, st_history *target, pf_buffer *replaced, sluice_error *err)
 {
     PF_TRY(mrg_find_rules(job, err));
-    if (!job->result->has_rules)
-        return SLUICE_OK;
     PF_TRY(st_history_of(job->graph, st_snapshot_view(job->source.snapshot), &job->source_history, err));
     PF_TRY(st_history_of(job->graph, st_snapshot_view(job->write->base), target, err));
+    PF_TRY(mrg_list_replaced(job, target, replaced, err));
+    if (!job->result->has_rules)
+        return SLUICE_OK;
     PF_TRY(mrg_open_tables(job, err));
     return mrg_mark_increments(job, target, err);
 }
 
-sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const co_merge_options *options,
-                                 char ret_mark[CO_MERGE_MARK_BYTES], sluice_error *err)
+sluice_status co_find_merge_marks(st_snapshot *source, st_snapshot *base, const co_merge_options *options,
+                                  char ret_mark[CO_MERGE_MARK_BYTES], pf_buffer *replaced, sluice_error *err)
 {
     co_write write = {.graph = base->graph, .base = base};
     st_history target = {0};
@@ -101,7 +102,7 @@ sluice_status co_find_merge_mark(st_snapshot *source, st_snapshot *base, const c
                    .target.incarnation =
                        ST_MAIN_INCARNATION, /* only the origin's rules apply, not those of the clone's main */
                    .write = &write};
-    const sluice_status status = plan_mark(&job, &target, err);
+    const sluice_status status = plan_marks(&job, &target, replaced, err);
     const pf_buffer *mark = &write.delta.trailer;
     PF_ALWAYS(mark->length < CO_MERGE_MARK_BYTES);
     memset(ret_mark, 0, CO_MERGE_MARK_BYTES);

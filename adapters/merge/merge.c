@@ -7,6 +7,7 @@
  * of this.
  */
 #include "adapters/merge/base/merge_convert.h"
+#include "adapters/merge/base/merge_history.h"
 #include "adapters/merge/base/merge_ruled.h"
 #include "adapters/merge/exchange.h"
 #include "adapters/merge/merge_pairs.h"
@@ -278,6 +279,7 @@ static sluice_status plan_merge(mrg_job *job, co_write *write, const st_history 
     PF_TRY(mrg_open_tables(job, err));
     PF_TRY(plan_rows(job, write, target, err));
     PF_TRY(add_lineage(job, write, target, err));
+    PF_TRY(mrg_mark_replaced(job, target, err));
     PF_TRY(mrg_mark_increments(job, target, err));
     job->result->outcome = ahead ? CO_MERGE_FAST_FORWARD : CO_MERGE_MERGED; /* by ancestry, as for a retry */
     return SLUICE_OK;

@@ -25,6 +25,7 @@
 #include "store/schema/grow.h"
 #include "store/state/change.h"
 #include "store/state/notes.h"
+#include "store/state/replacements.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,11 +111,21 @@ static sluice_status plan_mark(const st_frame *mark, co_write *write, sluice_err
     return pf_buffer_append(&write->delta.trailer, mark->bytes, size, err);
 }
 
+static sluice_status plan_replaced(const st_frame *text, co_write *write, sluice_error *err)
+{
+    const st_replacements list = {(const char *)text->bytes, (size_t)text->size, .is_unseen = true};
+    if (!st_replacements_are_valid(list))
+        return receive_fail_order(err);
+    return st_replacements_format(list, &write->delta.trailer, err);
+}
+
 sluice_status receive_plan_state(const received_commit *received, co_write *write, const st_schema *schema,
                                  sluice_error *err)
 {
     if (received->mark.bytes) /* it precedes the patch of notes */
         PF_TRY(plan_mark(&received->mark, write, err));
+    if (received->replaced.bytes && received->merged_incarnation) /* a clone has the commits of its own push */
+        PF_TRY(plan_replaced(&received->replaced, write, err));
     if (received->schema.bytes)
         PF_TRY(plan_schema(write, schema, err));
     if (received->notes.bytes)

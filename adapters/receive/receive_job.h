@@ -35,7 +35,7 @@ typedef struct received_commit {
     receive_job *job;                   /* NULL for a push */
     const receive_inspector *inspector; /* only for a push */
     st_sent_commit sent;
-    st_frame schema, notes, mark, changes; /* without bytes: absent */
+    st_frame schema, notes, mark, replaced, changes; /* without bytes: absent */
     st_frames tables;
     uint64_t merged_incarnation;
 } received_commit;

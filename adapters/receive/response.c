@@ -93,6 +93,7 @@ sluice_status receive_take_commit(receive_job *job, st_frames *frames, received_
     PF_TRY(receive_take(frames, "schema", &ret_commit->schema, err));
     PF_TRY(receive_take(frames, "notes", &ret_commit->notes, err));
     PF_TRY(receive_take(frames, "mark", &ret_commit->mark, err));
+    PF_TRY(receive_take(frames, "replaced", &ret_commit->replaced, err));
     PF_TRY(receive_take(frames, "changes", &ret_commit->changes, err));
     if (!found || (ret_commit->sent.is_whole && !ret_commit->schema.bytes))
         return receive_fail_order(err);

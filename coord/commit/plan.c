@@ -10,6 +10,7 @@
 #include "platform/sabotage.h"
 #include "store/format/document.h"
 #include "store/state/notes.h"
+#include "store/state/replacements.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -116,7 +117,8 @@ static void make_notes_path(const co_intent *intent, char ret_path[NOTES_PATH])
 
 bool co_plan_keeps_trailer(const st_delta *delta)
 {
-    return st_delta_changes_notes(delta) || (delta->trailer.length > 0 && strcmp(delta->commit.kind, "revert") == 0);
+    return st_delta_changes_notes(delta) || st_delta_lists_replacements(delta) ||
+           (delta->trailer.length > 0 && strcmp(delta->commit.kind, "revert") == 0);
 }
 
 sluice_status co_plan_write_notes(pf_volume *volume, const co_intent *intent, const st_delta *delta, sluice_error *err)

@@ -51,6 +51,7 @@ typedef struct pusher {
     /* Of the push at hand: */
     pf_id sent;            /* the clone's commit */
     bool was_fast_forward; /* so the origin's commit has the same rows */
+    pf_buffer replaced;    /* the list of its commits */
     pf_scratch *frames;
     sluice_error failure; /* of writing them */
     bool was_sent;
@@ -149,7 +150,7 @@ static sluice_status send_difference(pusher *push, st_snapshot *base, st_snapsho
                                     .property_rule_count = op_number(request, "rule"),
                                     .watch = op_watch_rows(call)};
     PF_TRY(co_measure_lead(head, base, &lead, err));
-    PF_TRY(co_find_merge_mark(head, base, &rules, mark, err));
+    PF_TRY(co_find_merge_marks(head, base, &rules, mark, &push->replaced, err));
     push->commits += lead.commits;
     push->sent = st_snapshot_view(head)->head;
     push->was_fast_forward = false;
@@ -158,7 +159,7 @@ static sluice_status send_difference(pusher *push, st_snapshot *base, st_snapsho
     if (!op_given(call, "message") && lead.messages[0])
         op_set_text(request, "message", lead.messages);
     op_set(request, "op-id")->id = st_push_operation(st_graph_id(call->graph), &st_snapshot_view(head)->head);
-    st_push_request rows = {base, head, mark, lead.may_restore, lead.may_replace};
+    st_push_request rows = {base, head, mark, &push->replaced, lead.may_restore, lead.may_replace};
     sluice_status status = send_frames(push, &rows, request, err);
     if (status != SLUICE_OK && pf_has_detail(err, CO_PUSH_NEEDS_TABLES, "true") && !rows.may_restore) {
         pf_error_clear(err);
@@ -209,6 +210,7 @@ static sluice_status send_pending(pusher *push, sluice_error *err)
     PF_GOTO(status, done, open_base(call->graph, head, &base, err));
     status = send_difference(push, base, head, &request, err);
 done:
+    pf_buffer_free(&push->replaced);
     op_request_free(&request);
     st_snapshot_close(base);
     st_snapshot_close(head);

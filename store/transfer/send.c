@@ -20,6 +20,7 @@
 #include "store/state/change.h"
 #include "store/state/lineage.h"
 #include "store/state/notes.h"
+#include "store/state/replacements.h"
 #include "store/transfer/sender.h"
 #include <stdlib.h>
 #include <string.h>
@@ -253,9 +254,13 @@ static sluice_status put_evidence(st_sender *sender, sluice_error *err)
     const st_commit *commit = sender->commit;
     const char *mark = NULL;
     size_t length = 0;
+    st_replacements replaced;
     PF_TRY(st_commit_find_mark(sender->graph, sender->record, commit, &mark, &length, err));
     if (length > 0)
         PF_TRY(st_frame_put(sender->out, "mark", mark, length, err));
+    PF_TRY(st_replacements_read(sender->graph, sender->record, commit, &replaced, err));
+    if (replaced.text)
+        PF_TRY(st_frame_put(sender->out, "replaced", replaced.text, replaced.length, err));
     if (is_of_kind(commit, "query") || is_of_kind(commit, "mutate") || is_of_kind(commit, "load") ||
         is_of_kind(commit, "sync"))
         return put_changes(sender, err);
@@ -426,6 +431,8 @@ sluice_status st_send_push(st_graph *graph, const st_push_request *request, pf_o
     sluice_status status = put_commit(&sender, &sent, err);
     if (status == SLUICE_OK && request->mark[0])
         status = st_frame_put(out, "mark", request->mark, strlen(request->mark), err);
+    if (status == SLUICE_OK && request->replaced)
+        status = st_frame_put(out, "replaced", request->replaced->data, request->replaced->length, err);
     if (status == SLUICE_OK)
         status = st_sender_put_tables(&sender, err);
     pf_buffer_free(&sender.scratch);

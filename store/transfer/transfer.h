@@ -8,6 +8,7 @@
  *     schema ?            its document, if it has changed or the commit is whole
  *     notes ?             all of them, if they or the schema have changed, or the commit is whole
  *     mark ?              the line of its trailer that merges read (store/state/assignments.h)
+ *     replaced ?          the list of a merge (store/state/replacements.h)
  *     changes ?           its change set without keys, if that names the updated properties
  *     table *             st_sent_table
  *       delete ?          row ids, as a deletion set
@@ -93,10 +94,11 @@ sluice_status st_send_commits(st_graph *graph, const st_send_request *request, p
 sluice_status st_send_files(st_graph *graph, const char *const *paths, size_t count, pf_output *out, sluice_error *err);
 
 typedef struct st_push_request {
-    st_snapshot *from, *to; /* a commit of the origin, and one that has it in its history */
-    const char *mark;       /* of the commits between them, as of a merge; may be empty */
-    bool may_restore;       /* the origin's files may hold a property that `to` adds, so such a table is sent in full */
-    bool may_replace;       /* one of those commits may have replaced a table, so the push has the kind "sync" */
+    st_snapshot *from, *to;    /* a commit of the origin, and one that has it in its history */
+    const char *mark;          /* of the commits between them, as of a merge; may be empty */
+    const pf_buffer *replaced; /* the text of that merge's list; NULL: unknown */
+    bool may_restore; /* the origin's files may hold a property that `to` adds, so such a table is sent in full */
+    bool may_replace; /* one of those commits may have replaced a table, so the push has the kind "sync" */
 } st_push_request;
 sluice_status st_send_push(st_graph *graph, const st_push_request *request, pf_output *out, sluice_error *err);
 /* Do all files with the rows of this table stay right under the newer schema, provided that they have no column of an added

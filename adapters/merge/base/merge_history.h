@@ -10,6 +10,10 @@
 sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_has, sluice_error *err);
 /* Have both sides replaced it? False for a type with a key. */
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
+/* Fills an empty buffer with the list of what the source's commits have replaced (store/state/replacements.h). */
+sluice_status mrg_list_replaced(mrg_job *job, const st_history *target, pf_buffer *text, sluice_error *err);
+/* Puts that list into the trailer. It must be called before mrg_mark_increments. */
+sluice_status mrg_mark_replaced(mrg_job *job, const st_history *target, sluice_error *err);
 /* Was the last replacement of the table a sync, on both sides? */
 sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err);
 /* Has the source, or else the target, a revert after which no `schema apply` can have retyped the table? */

@@ -7,7 +7,8 @@
  * | a sync, or a load that also deleted rows  | certain: kind and counts outlive gc                 |
  * | another load, whose record is retained    | certain if its change set has the entire table      |
  * | another load, whose record has expired    | possible if the table was empty at a base           |
- * | any, on a branch that gc has removed      | possible                                            |
+ * | one that this graph has never seen        | what its merge lists (store/state/replacements.h)   |
+ * | any other, on a branch that gc removed    | possible                                            |
  *
  * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
  * added rows, and the target's only if the source's gives evidence.
@@ -22,7 +23,10 @@
  */
 #include "adapters/merge/base/merge_history.h"
 #include "platform/check.h"
+#include "platform/number_map.h"
 #include "store/log/horizon.h"
+#include "store/state/replacements.h"
+#include "store/state/trailer.h"
 #include <string.h>
 
 typedef enum evidence { NONE, POSSIBLE, CERTAIN } evidence;
@@ -37,6 +41,9 @@ typedef struct search {
     mrg_commits *parents;
     mrg_commit_fn *each;
     void *context;
+    pf_buffer *replaced;        /* the text of a list */
+    PF_ARRAY(uint64_t) removed; /* the incarnations that have no log */
+    pf_number_map listed;       /* those for which a merge has a list */
     evidence found;
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
@@ -90,8 +97,8 @@ static sluice_status judge_applying(search *s, const st_record *record, const st
 }
 
 /* An overwrite of an empty table differs from an insert only by its change set. */
-static sluice_status judge_replacing(search *s, const st_record *record, const st_commit *commit, uint32_t index,
-                                     sluice_error *err)
+static sluice_status judge_load(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                sluice_error *err)
 {
     const bool loads = strcmp(commit->kind, "load") == 0;
     st_changes changes = {0};
@@ -110,6 +117,65 @@ static sluice_status judge_replacing(search *s, const st_record *record, const s
     if (ad_changes_have_table(&changes, s->table))
         s->found = CERTAIN;
     st_changes_free(&changes);
+    return SLUICE_OK;
+}
+
+/* The list by which a merge stands for unseen commits; otherwise an empty one. */
+static sluice_status read_unseen(search *s, const st_record *record, const st_commit *commit, st_replacements *ret_list,
+                                 sluice_error *err)
+{
+    PF_TRY(st_replacements_read(s->job->graph, record, commit, ret_list, err));
+    if (!ret_list->is_unseen)
+        *ret_list = (st_replacements){0};
+    for (uint32_t i = 0; ret_list->is_unseen && i < commit->merged_count; i++)
+        if (pf_number_map_find(&s->listed, commit->merged[i].incarnation) == PF_NO_POSITION)
+            PF_TRY(pf_number_map_add(&s->listed, commit->merged[i].incarnation, 0, err));
+    return SLUICE_OK;
+}
+
+static sluice_status judge_replacing(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                     sluice_error *err)
+{
+    st_replacements unseen;
+    PF_TRY(read_unseen(s, record, commit, &unseen, err));
+    const st_replacement how = st_replacements_find(unseen, s->table);
+    if (how == ST_NOT_REPLACED)
+        return judge_load(s, record, commit, index, err);
+    s->found = how == ST_MAYBE_REPLACED ? POSSIBLE : CERTAIN;
+    s->synced = how == ST_SYNCED;
+    return SLUICE_OK;
+}
+
+static bool is_empty_at_a_base(const mrg_job *job, uint64_t table)
+{
+    for (uint32_t i = 0; i < job->base_count; i++) {
+        const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), table);
+        if (!entry || entry->rows == 0)
+            return true;
+    }
+    return false;
+}
+
+static sluice_status collect_replaced(search *s, const st_record *record, const st_commit *commit, uint32_t index,
+                                      sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(s->job->source.snapshot)->schema;
+    st_replacements unseen;
+    st_replacement how;
+    uint64_t table = 0;
+    PF_TRY(read_unseen(s, record, commit, &unseen, err));
+    for (size_t i = 0; (how = st_replacements_get(unseen, i, &table)) != ST_NOT_REPLACED; i++)
+        PF_TRY(st_replacements_add(s->replaced, table, how, err));
+    for (const st_commit_edit *edit = commit->edits; edit < commit->edits + commit->edit_count; edit++) {
+        const st_type_def *type = st_schema_find_table(schema, edit->table);
+        if (!type || !mrg_may_have_twins(type))
+            continue;
+        search one = {.job = s->job, .table = edit->table, .was_empty = is_empty_at_a_base(s->job, edit->table)};
+        PF_TRY(judge_load(&one, record, commit, index, err));
+        how = one.synced ? ST_SYNCED : one.found == CERTAIN ? ST_OVERWRITTEN : ST_MAYBE_REPLACED;
+        if (one.found != NONE)
+            PF_TRY(st_replacements_add(s->replaced, edit->table, how, err));
+    }
     return SLUICE_OK;
 }
 
@@ -184,17 +250,21 @@ failed:
     PF_TRY(mrg_log_exists(graph, reach->incarnation, &exists, err));
     if (exists && err)
         *err = cause;
-    if (s->found == NONE)
-        s->found = POSSIBLE;
-    return exists ? status : SLUICE_OK;
+    return exists ? status : PF_ARRAY_PUSH(&s->removed, err, reach->incarnation);
 }
 
 static sluice_status search_history(search *s, const st_history *own, const st_history *other, sluice_error *err)
 {
-    for (uint32_t i = 0; i < own->count && s->found != CERTAIN; i++)
+    sluice_status status = SLUICE_OK;
+    for (uint32_t i = 0; i < own->count && s->found != CERTAIN && status == SLUICE_OK; i++)
         if (!st_history_has(other, &own->items[i]))
-            PF_TRY(search_log(s, &own->items[i], own, other, err));
-    return SLUICE_OK;
+            status = search_log(s, &own->items[i], own, other, err);
+    for (size_t i = 0; i < s->removed.count && s->found == NONE; i++)
+        if (pf_number_map_find(&s->listed, s->removed.items[i]) == PF_NO_POSITION)
+            s->found = POSSIBLE;
+    PF_ARRAY_FREE(&s->removed);
+    pf_number_map_free(&s->listed);
+    return status;
 }
 
 sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_history *other, mrg_commit_fn *each,
@@ -223,10 +293,7 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     mrg_job *job = s->job;
     const st_view *theirs = st_snapshot_view(job->source.snapshot), *ours = st_snapshot_view(job->write->base);
     st_history own = {0}, other = {0};
-    for (uint32_t i = 0; i < job->base_count; i++) {
-        const st_table_entry *entry = st_view_table(st_snapshot_view(job->bases[i].snapshot), s->table);
-        s->was_empty |= !entry || entry->rows == 0;
-    }
+    s->was_empty = is_empty_at_a_base(job, s->table);
     if (job->options->undo && source && s->judge != judge_replacing) {
         s->reverted = true;
         s->found = CERTAIN;
@@ -256,6 +323,34 @@ sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *
     PF_TRY(search_side(&s, source, err));
     *ret_has = s.found == CERTAIN;
     return SLUICE_OK;
+}
+
+sluice_status mrg_list_replaced(mrg_job *job, const st_history *target, pf_buffer *text, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(job->source.snapshot)->schema;
+    search s = {.job = job, .judge = collect_replaced, .replaced = text};
+    bool may_matter = false;
+    for (uint32_t i = 0; i < schema->type_count; i++)
+        may_matter |= mrg_may_have_twins(&schema->types[i]);
+    PF_TRY(pf_buffer_append_text(text, "\n", err));
+    if (may_matter)
+        PF_TRY(search_history(&s, &job->source_history, target, err));
+    return s.found == NONE ? SLUICE_OK : st_replacements_add(text, ST_ANY_TABLE, ST_MAYBE_REPLACED, err);
+}
+
+sluice_status mrg_mark_replaced(mrg_job *job, const st_history *target, sluice_error *err)
+{
+    pf_buffer text = {0}, line = {0};
+    sluice_status status;
+    PF_GOTO(status, done, mrg_list_replaced(job, target, &text, err));
+    const st_replacements list = {(const char *)text.data, text.length, !pf_id_is_nil(&job->options->pushed)};
+    PF_GOTO(status, done, st_replacements_format(list, &line, err));
+    PF_GOTO(status, done, pf_buffer_append(&line, "", 1, err));
+    status = st_trailer_put(&job->write->delta, (const char *)line.data, err);
+done:
+    pf_buffer_free(&text);
+    pf_buffer_free(&line);
+    return status;
 }
 
 sluice_status mrg_both_synced(mrg_job *job, uint64_t table, bool *ret_both, sluice_error *err)

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""A sync or an overwrite of a type without a key merges through a push as it does on a branch."""
+
+from replica.replicas import ReplicaTest
+from support.program import main
+
+DELETE = "MATCH (:P {id: 2})-[e]->() DELETE e"
+INSERT = "MATCH (a:P {id: 3}), (b:P {id: 1}) CREATE (a)-[:E {w: %d}]->(b)"
+
+
+class Replacements(ReplicaTest):
+    def setUp(self):
+        super().setUp()
+        self.done("import", "G", "P=" + self.write("n.csv", "id,v\n1,0\n2,0\n3,0\n"), self.edges("1,2,1", "2,3,1"))
+
+    def edges(self, *rows):
+        return "E=" + self.write("e.csv", "\n".join(("from,to,w", *rows, "")))
+
+    def clone(self, *names):
+        for name in names:
+            self.done("clone", "G", name)
+
+    def weights(self, graph="G"):
+        return sorted(row["w"] for row in self.done("scan", graph, "E", "--json").lines)
+
+    def check_conflict(self, kind, *words):
+        result = self.run_program(*words)
+        self.assertEqual((result.code, f"conflict {kind}" in result.out + result.err), (3, True), result.out)
+
+    def test_a_deletion_and_an_update_outlive_a_pushed_overwrite(self):
+        self.clone("A", "B")
+        self.done("import", "A", self.edges("1,2,1", "2,3,1"), "--mode", "overwrite")
+        self.push()
+        self.done("query", "B", DELETE)
+        self.done("query", "B", "MATCH (:P {id: 1})-[e]->() SET e.w = 7")
+        self.push("B", "--merge")
+        self.assertEqual(self.weights(), [7])
+
+    def test_also_if_recovery_has_published_the_push(self):
+        self.clone("A", "B")
+        self.done("import", "A", self.edges("1,2,1", "2,3,1"), "--mode", "overwrite")
+        self.assertLess(self.run_program("push", "A", env={"SLUICE_FAILPOINT": "arm.after=kill@2"}).code, 0)
+        self.done("recover", "G")
+        self.assertEqual(self.log("G")[0][1], "merge")
+        self.done("query", "B", DELETE)
+        self.push("B", "--merge")
+        self.assertEqual(self.weights(), [1])
+
+    def test_a_sync_that_the_origin_has_merged_meets_a_deletion(self):
+        self.clone("A")
+        self.done("branch", "create", "G", "side")
+        self.done("import", "G", self.edges("1,2,1", "2,3,8"), "--mode", "sync", "--branch", "side")
+        self.done("merge", "G", "side")
+        self.done("query", "A", DELETE)
+        self.check_conflict("divergent-replace", "pull", "A")
+
+    def test_syncs_that_were_pushed_to_two_branches_meet(self):
+        for name, weight in ("A", 8), ("B", 9):
+            self.done("branch", "create", "G", name)
+            self.done("clone", "G", name, "--branch", name)
+            self.done("import", name, self.edges(f"1,2,{weight}", "2,3,1"), "--mode", "sync")
+            self.push(name)
+        self.done("merge", "G", "A")
+        self.check_conflict("divergent-replace", "merge", "G", "B")
+
+    def test_a_pushed_insert_is_no_replacement(self):
+        self.clone("A", "B", "C")
+        self.done("query", "B", INSERT % 5)
+        self.push("B")
+        for name, weight in ("A", 5), ("C", 6):
+            self.done("import", name, self.edges("1,2,1", "2,3,1", f"3,1,{weight}"), "--mode", "sync")
+        self.check_conflict("look-alike", "pull", "A")
+        self.done("pull", "A", "--keep-apart")
+        self.done("pull", "C")
+        self.assertEqual((self.weights("A"), self.weights("C")), ([1, 1, 5, 5], [1, 1, 5, 6]))
+
+
+if __name__ == "__main__":
+    main()
