@@ -96,11 +96,7 @@ st_replacement st_replacements_find(st_replacements list, uint64_t table)
 
 sluice_status st_replacements_add(pf_buffer *text, uint64_t table, st_replacement how, sluice_error *err)
 {
-    PF_ASSERT(text->length % ENTRY_BYTES == 1);
-    const st_replacement known =
-        st_replacements_find((st_replacements){.text = (const char *)text->data, .length = text->length}, table);
-    if (how == ST_NOT_REPLACED || how == known || known == ST_OVERWRITTEN || known == ST_SYNCED)
-        return SLUICE_OK;
+    PF_ASSERT(text->length % ENTRY_BYTES == 1 && how != ST_NOT_REPLACED);
     text->length--;
     return pf_buffer_append_format(text, err, " %c%016" PRIx64 "\n", how, table);
 }

@@ -35,7 +35,7 @@ st_replacement st_replacements_get(st_replacements list, size_t position, uint64
 /* The table's first certain entry, or else ST_MAYBE_REPLACED if an entry allows that. */
 st_replacement st_replacements_find(st_replacements list, uint64_t table);
 
-/* Adds an entry to `text`, which starts as an LF, unless it says nothing new. */
+/* Adds an entry to `text`, which starts as an LF. */
 sluice_status st_replacements_add(pf_buffer *text, uint64_t table, st_replacement how, sluice_error *err);
 /* Appends the list's line. In a trailer, it follows the mark of increments, and precedes a patch of notes. */
 sluice_status st_replacements_format(st_replacements list, pf_buffer *line, sluice_error *err);

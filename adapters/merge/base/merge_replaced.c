@@ -41,9 +41,10 @@ typedef struct search {
     mrg_commits *parents;
     mrg_commit_fn *each;
     void *context;
-    pf_buffer *replaced;        /* the text of a list */
-    PF_ARRAY(uint64_t) removed; /* the incarnations that have no log */
-    pf_number_map listed;       /* those for which a merge has a list */
+    pf_buffer *replaced;             /* the text of a list */
+    pf_number_map certain, possible; /* its tables */
+    PF_ARRAY(uint64_t) removed;      /* the incarnations that have no log */
+    pf_number_map listed;            /* those for which a merge has a list */
     evidence found;
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
@@ -96,12 +97,12 @@ static sluice_status judge_applying(search *s, const st_record *record, const st
     return SLUICE_OK;
 }
 
-/* An overwrite of an empty table differs from an insert only by its change set. */
+/* An overwrite of an empty table differs from an insert only by its change set. That is read into `changes` unless an earlier
+ * call for the commit has done so, and the caller frees it. */
 static sluice_status judge_load(search *s, const st_record *record, const st_commit *commit, uint32_t index,
-                                sluice_error *err)
+                                st_changes *changes, sluice_error *err)
 {
     const bool loads = strcmp(commit->kind, "load") == 0;
-    st_changes changes = {0};
     if (!adds_rows(commit, s->table))
         return SLUICE_OK;
     s->synced = strcmp(commit->kind, "sync") == 0;
@@ -113,10 +114,10 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
         s->found = s->was_empty ? POSSIBLE : s->found;
         return SLUICE_OK;
     }
-    PF_TRY(st_generation_changes(s->job->graph, record, index, &changes, err));
-    if (ad_changes_have_table(&changes, s->table))
+    if (changes->count == 0)
+        PF_TRY(st_generation_changes(s->job->graph, record, index, changes, err));
+    if (ad_changes_have_table(changes, s->table))
         s->found = CERTAIN;
-    st_changes_free(&changes);
     return SLUICE_OK;
 }
 
@@ -128,8 +129,7 @@ static sluice_status read_unseen(search *s, const st_record *record, const st_co
     if (!ret_list->is_unseen)
         *ret_list = (st_replacements){0};
     for (uint32_t i = 0; ret_list->is_unseen && i < commit->merged_count; i++)
-        if (pf_number_map_find(&s->listed, commit->merged[i].incarnation) == PF_NO_POSITION)
-            PF_TRY(pf_number_map_add(&s->listed, commit->merged[i].incarnation, 0, err));
+        PF_TRY(pf_number_map_add(&s->listed, commit->merged[i].incarnation, 0, err));
     return SLUICE_OK;
 }
 
@@ -139,8 +139,12 @@ static sluice_status judge_replacing(search *s, const st_record *record, const s
     st_replacements unseen;
     PF_TRY(read_unseen(s, record, commit, &unseen, err));
     const st_replacement how = st_replacements_find(unseen, s->table);
-    if (how == ST_NOT_REPLACED)
-        return judge_load(s, record, commit, index, err);
+    if (how == ST_NOT_REPLACED) {
+        st_changes changes = {0};
+        const sluice_status status = judge_load(s, record, commit, index, &changes, err);
+        st_changes_free(&changes);
+        return status;
+    }
     s->found = how == ST_MAYBE_REPLACED ? POSSIBLE : CERTAIN;
     s->synced = how == ST_SYNCED;
     return SLUICE_OK;
@@ -156,27 +160,46 @@ static bool is_empty_at_a_base(const mrg_job *job, uint64_t table)
     return false;
 }
 
+/* Lists a table as possibly replaced at most once, and as certainly replaced only by its newest such commit. */
+static sluice_status list_table(search *s, uint64_t table, st_replacement how, sluice_error *err)
+{
+    pf_number_map *known = how == ST_MAYBE_REPLACED ? &s->possible : &s->certain;
+    if (pf_number_map_find(known, table) != PF_NO_POSITION)
+        return SLUICE_OK;
+    PF_TRY(pf_number_map_add(known, table, 0, err));
+    return st_replacements_add(s->replaced, table, how, err);
+}
+
+static bool is_worth_listing(const search *s, uint64_t table)
+{
+    const st_type_def *type = st_schema_find_table(st_snapshot_view(s->job->source.snapshot)->schema, table);
+    return type && mrg_may_have_twins(type) && pf_number_map_find(&s->certain, table) == PF_NO_POSITION;
+}
+
 static sluice_status collect_replaced(search *s, const st_record *record, const st_commit *commit, uint32_t index,
                                       sluice_error *err)
 {
-    const st_schema *schema = st_snapshot_view(s->job->source.snapshot)->schema;
     st_replacements unseen;
     st_replacement how;
+    st_changes changes = {0};
     uint64_t table = 0;
+    sluice_status status = SLUICE_OK;
     PF_TRY(read_unseen(s, record, commit, &unseen, err));
     for (size_t i = 0; (how = st_replacements_get(unseen, i, &table)) != ST_NOT_REPLACED; i++)
-        PF_TRY(st_replacements_add(s->replaced, table, how, err));
-    for (const st_commit_edit *edit = commit->edits; edit < commit->edits + commit->edit_count; edit++) {
-        const st_type_def *type = st_schema_find_table(schema, edit->table);
-        if (!type || !mrg_may_have_twins(type))
+        if (table == ST_ANY_TABLE || is_worth_listing(s, table))
+            PF_TRY(list_table(s, table, how, err));
+    for (uint32_t i = 0; i < commit->edit_count && status == SLUICE_OK; i++) {
+        table = commit->edits[i].table;
+        if (!is_worth_listing(s, table))
             continue;
-        search one = {.job = s->job, .table = edit->table, .was_empty = is_empty_at_a_base(s->job, edit->table)};
-        PF_TRY(judge_load(&one, record, commit, index, err));
+        search one = {.job = s->job, .table = table, .was_empty = is_empty_at_a_base(s->job, table)};
+        status = judge_load(&one, record, commit, index, &changes, err);
         how = one.synced ? ST_SYNCED : one.found == CERTAIN ? ST_OVERWRITTEN : ST_MAYBE_REPLACED;
-        if (one.found != NONE)
-            PF_TRY(st_replacements_add(s->replaced, edit->table, how, err));
+        if (status == SLUICE_OK && one.found != NONE)
+            status = list_table(s, table, how, err);
     }
-    return SLUICE_OK;
+    st_changes_free(&changes);
+    return status;
 }
 
 static sluice_status collect_reverted(search *s, const st_record *record, const st_commit *commit, uint32_t index,
@@ -333,9 +356,12 @@ sluice_status mrg_list_replaced(mrg_job *job, const st_history *target, pf_buffe
     for (uint32_t i = 0; i < schema->type_count; i++)
         may_matter |= mrg_may_have_twins(&schema->types[i]);
     PF_TRY(pf_buffer_append_text(text, "\n", err));
-    if (may_matter)
-        PF_TRY(search_history(&s, &job->source_history, target, err));
-    return s.found == NONE ? SLUICE_OK : st_replacements_add(text, ST_ANY_TABLE, ST_MAYBE_REPLACED, err);
+    sluice_status status = may_matter ? search_history(&s, &job->source_history, target, err) : SLUICE_OK;
+    if (status == SLUICE_OK && s.found != NONE)
+        status = list_table(&s, ST_ANY_TABLE, ST_MAYBE_REPLACED, err);
+    pf_number_map_free(&s.certain);
+    pf_number_map_free(&s.possible);
+    return status;
 }
 
 sluice_status mrg_mark_replaced(mrg_job *job, const st_history *target, sluice_error *err)
