@@ -1,20 +1,23 @@
 /* See fragment_groups.h. */
 #include "store/fragment/fragment_groups.h"
 #include "platform/check.h"
+#include "platform/process/memory.h"
 #include "store/format/binary.h"
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/unpacked.h"
 
 /* A writer holds so much in memory. A larger batch is a group of its own, and is written at once. */
 #define GROUP_BYTES (UINT64_C(4) << 20)
-#define BUDGET_PART 4u /* of that for decoded columns, which a group may take in a process with little memory */
+/* A process with less memory gives a group only a part of its budget for decoded columns. */
+#define SMALL_PROCESS (4 * GROUP_BYTES)
+#define BUDGET_PART   4u
 
 /* A file of one column may be a key directory, whose bytes must depend only on its keys. */
 static uint64_t limit_group(const fg_groups *groups)
 {
-    const uint64_t share = st_unpacked_budget() / BUDGET_PART;
+    const bool is_small = groups->columns > 1 && pf_memory_share() < SMALL_PROCESS;
 
-    return groups->columns > 1 && share < GROUP_BYTES ? share : GROUP_BYTES;
+    return is_small ? st_unpacked_budget() / BUDGET_PART : GROUP_BYTES;
 }
 
 static sluice_status note_batch(fg_groups *groups, const st_arrow_batch *batch, sluice_error *err)
