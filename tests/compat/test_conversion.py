@@ -209,15 +209,19 @@ class Stages(Copies):  # type: ignore[misc]
 
     def write_once(self, graph: str, before: Contents) -> list[str]:
         """Stage 2. Returns the rows of main."""
+        if os.path.exists(graph + "/origin.json") and self.call("remote", graph).document["replica"]:
+            self.call("remote", graph, "--detach")
         words = self.first_write(graph)
+        is_push = [each["kind"] for each in self.call("status", graph).document["intents"]] == ["push"]
         self.call(*words)
         self.check_converted(graph, "main")
         self.check_contents(graph, before)
         if words[0] != "recover":
             return self.check_head(graph, before.head("main"), 1)
-        (recovered,) = self.call("log", graph).lines[: -len(before.logs["main"])]  # each recorded intent inserts nodes
+        recovered = self.call("log", graph).lines[: -len(before.logs["main"])]
+        self.assertEqual(len(recovered), 0 if is_push else 1)  # a push makes a branch; the other intents insert nodes
         self.call(*self.first_write(graph))
-        return self.check_head(graph, before.head("main"), recovered["inserted"] + 1)
+        return self.check_head(graph, before.head("main"), sum(commit["inserted"] for commit in recovered) + 1)
 
     def maintain(self, graph: str, before: Contents, rows: list[str]) -> list[str]:
         """Stage 3, up to the backup. Returns the rows of main."""
