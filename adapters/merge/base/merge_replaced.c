@@ -114,7 +114,7 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
         s->found = s->was_empty ? POSSIBLE : s->found;
         return SLUICE_OK;
     }
-    if (changes->count == 0)
+    if (!changes->items)
         PF_TRY(st_generation_changes(s->job->graph, record, index, changes, err));
     if (ad_changes_have_table(changes, s->table))
         s->found = CERTAIN;
@@ -160,7 +160,7 @@ static bool is_empty_at_a_base(const mrg_job *job, uint64_t table)
     return false;
 }
 
-/* Lists a table as possibly replaced at most once, and as certainly replaced only by its newest such commit. */
+/* Lists a table as possibly replaced at most once, and as certainly replaced only by the first such commit found. */
 static sluice_status list_table(search *s, uint64_t table, st_replacement how, sluice_error *err)
 {
     pf_number_map *known = how == ST_MAYBE_REPLACED ? &s->possible : &s->certain;
