@@ -52,6 +52,7 @@ class Source(unittest.TestCase):
 
     def test_each_job_writes_through_the_one_machine(self):
         jobs = {"maintain/purge", "merge/merge", "mutate/mutate", "notes/adapter", "query/commit", "revert/revert", "schema/schema_change"}
+        jobs |= {"push/push", "receive/adapter"}
         self.assertEqual(callers("co_write_run"), {"adapters/%s.c" % job for job in jobs} | {"coord/pool/job.c"})
 
 
