@@ -19,7 +19,7 @@
 
 #define CLONE_AGAIN                                                                                                    \
     "clone the origin again into a new directory, and repeat there what this clone has not pushed; "                   \
-    "`sluice diff GRAPH " ST_TRACKING_BRANCH " main` lists it"
+    "`sluice diff GRAPH origin/main main` lists it"
 
 sluice_status co_fail_row_id_collision(const st_type_def *type, sluice_error *err)
 {

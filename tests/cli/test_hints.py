@@ -279,6 +279,7 @@ class Hints(ProgramTest):
     def test_commands_of_all_hints_in_the_source_are_commands(self):
         """On a graph that is whole they end with 0."""
         checked = set()
+        self.done("clone", GRAPH, "clone")
         # glob follows links, and Wine's prefix in build/ has one to the root, so the search must not enter that directory.
         folders = [name for name in glob.glob("*/", root_dir=SOURCE) if not name.startswith(("tests", "build"))]
         for path in sorted(path for name in folders for path in glob.glob(os.path.join(SOURCE, name, "**/*.c"), recursive=True)):
@@ -286,6 +287,7 @@ class Hints(ProgramTest):
                 text = re.sub(r'"\s*\n\s*"', "", file.read())
             for command in re.findall(r"`(sluice [a-z][^`\\]*)`", " ".join(re.findall(r'"(?:[^"\\]|\\.)*"', text))):
                 command = command.replace("init GRAPH", "init absent")  # advised only where there is no graph yet
+                command = command.replace("GRAPH", "clone") if re.search("^sluice pull|origin/main", command) else command
                 command = command.replace("GRAPH", shlex.quote(GRAPH)).replace("%s", "load" if "help" in command else "E" if "from,to" in command else "main" if "--branch %s" in command else "P")
                 if command in checked or command in ("sluice jobs", "sluice schema apply") or re.search("[ =]FILE", command) or command.startswith(("sluice import", "sluice host", "sluice tenant", "sluice reload", "sluice serve")):  # need a supervisor or a file, or never exit
                     continue

@@ -159,8 +159,8 @@ static void the_registry_is_closed(void **state)
     (void)state;
     uint32_t count = ad_registry.count;
     const co_adapter *const *all = ad_registry.adapters;
-    static const char *const kinds[] = {"load",  "mutate", "merge", "schema", "optimize",
-                                        "index", "revert", "query", "purge",  "notes"};
+    static const char *const kinds[] = {"load",   "mutate", "merge", "schema", "optimize", "index",
+                                        "revert", "query",  "purge", "notes",  "receive",  "push"};
     assert_true(count > 0 && count <= sizeof kinds / sizeof kinds[0]);
     for (uint32_t i = 0; i < count; i++) {
         bool designed = false;
