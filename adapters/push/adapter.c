@@ -21,6 +21,7 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/utf8.h"
+#include "store/state/notes.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -29,6 +30,13 @@ sluice_status push_fail_malformed(const char *fault, sluice_error *err)
     pf_fail(err, SLUICE_INPUT_SYNTAX, "the push is malformed: %s", fault);
     pf_hint(err, "send it with the command `push`; if that has sent it, verify the clone");
     return SLUICE_INPUT_SYNTAX;
+}
+
+static sluice_status fail_imports(sluice_error *err)
+{
+    pf_fail(err, SLUICE_PERMISSION, "the push changes what the graph remembers of imports, which needs the role admin");
+    pf_hint(err, "use a token with the role admin; or undo that commit in the clone, and write its rows with `load`");
+    return SLUICE_PERMISSION;
 }
 
 static sluice_status inspect_table(void *context, const st_sent_table *sent, const st_row_set *deleted,
@@ -72,6 +80,8 @@ static sluice_status plan_commit(push_plan *plan, sluice_error *err)
         status == SLUICE_UNSUPPORTED_FORMAT) /* it reads the frames, and no table of the base */
         return push_fail_malformed("its notes or tables are invalid", err);
     PF_TRY(status);
+    if (plan->job->push->keeps_schema && st_delta_changes_imports(&write->delta))
+        return fail_imports(err);
     PF_TRY(push_check_files(plan, err));
     PF_TRY(push_check_rows(plan, err)); /* the rules of labels are checked for every plan */
     write->lineage = true;

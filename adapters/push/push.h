@@ -26,7 +26,7 @@
 
 typedef struct co_push {
     st_frames frames;  /* as st_send_push writes them */
-    bool keeps_schema; /* the sender may change it only as statements do */
+    bool keeps_schema; /* the sender may change it only as statements do, and its notes only as loads do */
 } co_push;
 
 /* Of the options, `into` is the target and `operation` is required; the source is ignored. The result is that of the merge. */

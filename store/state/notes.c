@@ -163,6 +163,26 @@ bool st_delta_changes_notes(const st_delta *delta)
     return find_patch(delta).length > 0;
 }
 
+static bool starts_with(const char *line, const char *end, const char *prefix)
+{
+    return (size_t)(end - line) >= strlen(prefix) && memcmp(line, prefix, strlen(prefix)) == 0;
+}
+
+bool st_delta_changes_imports(const st_delta *delta)
+{
+    const pf_buffer patch = find_patch(delta);
+
+    for (size_t at = HEAD_LENGTH; at < patch.length;) {
+        const char *line = (const char *)patch.data + at, *end = memchr(line, '\n', patch.length - at);
+        PF_ALWAYS(end);
+        const char *key = line + strspn(line, "0123456789 "); /* after the subject */
+        if (!starts_with(key, end, ST_NOTE_DECIMALS " ") && !starts_with(key, end, ST_NOTE_COLUMNS))
+            return true;
+        at += (size_t)(end - line) + 1;
+    }
+    return false;
+}
+
 sluice_status st_notes_put(st_delta *delta, const st_note *note, sluice_error *err)
 {
     PF_ALWAYS(note->key[0] && !strpbrk(note->key, " \n") && !strchr(note->text, '\n'));

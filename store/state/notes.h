@@ -51,6 +51,8 @@ st_guess st_notes_find_guess(const st_notes *notes, const st_type_def *type, con
 /* Adds a note to the delta's patch, or with an empty text its removal. Of two for one note, the later counts. */
 sluice_status st_notes_put(st_delta *delta, const st_note *note, sluice_error *err);
 bool st_delta_changes_notes(const st_delta *delta);
+/* Does it change a note that no load writes, but only an import or `imports forget`? */
+bool st_delta_changes_imports(const st_delta *delta);
 
 /* Patches the notes of `ours` with what has changed from `base` to `theirs`. Where both have changed a note, ours stays,
  * but two lists of a file's columns are united.

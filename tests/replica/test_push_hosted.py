@@ -92,6 +92,23 @@ class Hosted(ReplicaTest):
             self.assertEqual(sorted(found[0].splitlines()), sorted(found[1].splitlines()), statement)
         self.clean()
 
+    def test_only_an_admin_changes_the_remembered_imports(self) -> None:
+        self.done("import", "G", "P=" + self.write("p.csv", "id,price\n1,0.5\n"))
+        self.done("clone", self.serve_graph(), "A", env=WRITER)
+        self.done("import", "A", "P=" + self.write("p.csv", "id,price\n1,0.5\n2,1.5\n"), "--mode", "sync")
+        self.done("load", "A", "P=" + self.write("more.csv", "id,price\n3,2.25\n"), "--mode", "upsert")
+        self.push(env=WRITER)
+        remembered = self.state("G")["notes"]
+        self.done("imports", "forget", "A", "P")
+        self.assertIn("role admin", self.failure("push", "A", env=WRITER)["message"])
+        self.assertEqual((self.state("G")["notes"], len(remembered)), (remembered, 1))
+        self.done("undo", "A", "head")
+        self.done("query", "A", "CREATE (:P {id: 4, price: 1.0})")
+        self.assertEqual(self.push(env=WRITER)["inserted"], 1)
+        self.done("imports", "forget", "A", "P")
+        self.push(env=ADMIN)
+        self.assertEqual(self.state("G")["notes"], [])
+
     def test_a_limited_token_exchanges_only_the_rows_of_its_branch(self) -> None:
         self.make_origin()
         self.done("branch", "create", "G", "side")
