@@ -110,6 +110,55 @@ class Successors(ProgramTest):
         self.graph.query(DELETE, branch=other)
         self.check(one, other, None, [11, 19, 20], [11, 19, 20])
 
+    def test_equal_new_rows_are_look_alikes_whatever_else_has_changed(self) -> None:
+        add = "MATCH (a:P {id: 0}), (b:P {id: 3}) CREATE (a)-[:K {w: 30}]->(b)"
+        for mode, rows, edit in itertools.product(("sync", "overwrite"), ([10, 11, 30], [10, 21, 30]), (None, DELETE)):
+            loader, editor = self.fork(), self.fork()
+            self.graph.load(edges(rows), mode=mode, branch=loader)
+            for statement in filter(None, (add, edit)):
+                self.graph.query(statement, branch=editor)
+            expected = [w for w in rows if w != 10 or not edit]
+            for source, target in (loader, editor), (editor, loader):
+                self.assertEqual(self.merged(source, target), ["look-alike"], (mode, rows, edit))
+                for options, more in ({"keep_apart": True}, [30]), ({"pair": "K.w"}, []):
+                    into = self.fork(target)
+                    self.graph.merge(source, into=into, **options)
+                    found = sorted(w for (w,) in self.graph.query("MATCH ()-[x]->() RETURN x.w", branch=into))
+                    self.assertEqual(found, expected + more, (mode, rows, edit, options))
+
+    def test_so_are_equal_new_nodes(self) -> None:
+        loader, editor = self.fork(), self.fork()
+        self.graph.load({"N": [{"w": w} for w in (1, 3)]}, mode="overwrite", branch=loader)
+        self.graph.query("MATCH (a:N {w: 1}) DELETE a CREATE (:N {w: 1}), (:N {w: 3})", branch=editor)
+        for source, target in (loader, editor), (editor, loader):
+            self.assertEqual(self.merged(source, target, type="N"), ["look-alike"])
+        self.graph.merge(loader, into=editor, pair="N.w")
+        self.assertEqual(sorted(w for (w,) in self.graph.query("MATCH (x:N) RETURN x.w", branch=editor)), [1, 3])
+
+    def overwrite_and_forget(self, type: str, text: str) -> None:
+        """Main's history then omits how the rows were written. The test's handle would keep the branch from gc."""
+        self.done("branch", "create", "g", "loader")
+        self.done("load", "g", f"{type}={self.write('rows.csv', text)}", "--mode", "overwrite", "--branch", "loader")
+        self.done("merge", "g", "loader", "--delete-source")
+        self.done("gc", "g", "--keep", "1")
+
+    def test_a_load_that_gc_has_forgotten_undoes_no_edit(self) -> None:
+        deleter, updater = self.fork(), self.fork()
+        self.graph.query(DELETE, branch=deleter)
+        self.graph.query(UPDATE, branch=updater)
+        self.overwrite_and_forget("K", "from,to,w\n0,1,10\n0,1,11\n0,2,20\n")
+        self.check("main", deleter, "divergent-replace", [10, 11, 20], [11, 20])
+        self.check("main", updater, "divergent-replace", [10, 11, 20], [11, 15, 20])
+        self.graph.merge(deleter, keep_apart=True)
+        self.assertEqual(self.graph.count("K"), 3)
+
+    def test_nor_one_of_nodes(self) -> None:
+        editor = self.fork()
+        self.graph.query("MATCH (a:N {w: 1}) DELETE a", branch=editor)
+        self.overwrite_and_forget("N", "w\n1\n2\n3\n")
+        found = [self.merged("main", editor, rule, "N") for rule in ("fail", "theirs", "ours")]
+        self.assertEqual(found, [["divergent-replace"], [1, 2, 3], [2, 3]])
+
     def test_an_overwrite_does_not_undo_edits_of_nodes(self) -> None:
         loader, editor = self.fork(), self.fork()
         self.graph.load({"N": [{"w": w} for w in (1, 2, 3)]}, mode="overwrite", branch=loader)

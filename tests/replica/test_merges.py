@@ -3,7 +3,7 @@
 
 A pull is a merge of main. A push is that, a merge into main, and one back. Each is first tried with the default
 options. The clones must refuse whatever the branches refuse. They may refuse more only as a graph does whose gc has
-removed a merged branch, by doubting a sum. That needs an undo or an expiry, which only odd seeds have.
+removed a merged branch, by doubting a sum or a replacement. That needs an undo or an expiry, as in odd seeds.
 """
 
 import json
@@ -23,7 +23,7 @@ SCHEMA = {
     "nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string", "n": "int64", "x0": "int64?"}}},
     "edges": {name: {"from": "P", "to": "P", "properties": {"w": "int64"}} for name in ("K", "Synced")},
 }
-LENIENT = ("--on-conflict", "theirs-value", "--allow", "sum-doubtful", "--no-strict")
+LENIENT = ("--on-conflict", "theirs-value", "--allow", "sum-doubtful", "--no-strict", "--keep-apart")
 ROWS = (
     "MATCH (n) RETURN labels(n) AS labels, properties(n) AS own, null AS source, null AS target UNION ALL "
     "MATCH (a)-[e]->(b) "
@@ -128,7 +128,8 @@ class History:
         self.test.assertTrue(clones.code != 0 or branches.code == 0, branches.out)
         if clones.code != 0 and branches.code == 0:
             self.test.assertFalse(self.is_plain, clones.out)
-            self.test.assertTrue(all("sum" in each["text"] for each in clones.lines[0]["conflicts"]), clones.out)
+            texts = [each["text"] for each in clones.lines[0]["conflicts"]]
+            self.test.assertTrue(all("sum" in text or "perhaps replaced" in text for text in texts), clones.out)
         options = LENIENT if clones.code != 0 else ()
         codes = self.run(*merge, *options).code, self.run("pull", side, *options).code
         self.test.assertEqual(codes[0], codes[1])

@@ -46,6 +46,29 @@ class Replacements(ReplicaTest):
         self.push("B", "--merge")
         self.assertEqual(self.weights(), [1])
 
+    def test_an_overwrite_that_has_expired_is_a_conflict(self):
+        self.clone("A", "B")
+        self.done("import", "A", self.edges("1,2,1", "2,3,1"), "--mode", "overwrite")
+        self.push()
+        self.done("query", "G", "MATCH (p:P) SET p.v = 1")
+        self.done("gc", "G", "--keep", "1")
+        self.done("query", "B", DELETE)
+        self.check_conflict("divergent-replace", "push", "B", "--merge")
+        self.push("B", "--merge", "--on-conflict", "ours")
+        self.assertEqual(self.weights(), [1])
+
+    def test_two_syncs_that_gc_has_forgotten_double_no_edge(self):
+        self.clone("A")
+        for graph, weight in ("G", 8), ("A", 9):
+            self.done("branch", "create", graph, "side")
+            self.done("import", graph, self.edges(f"1,2,{weight}", "2,3,1"), "--mode", "sync", "--branch", "side")
+            self.done("merge", graph, "side", "--delete-source")
+            self.done("query", graph, "MATCH (p:P) SET p.v = 1")
+            self.done("gc", graph, "--keep", "1")
+        self.assertEqual(self.run_program("pull", "A").out.count("conflict divergent-replace"), 1)
+        self.done("pull", "A", "--on-conflict", "theirs")
+        self.assertEqual(self.weights("A"), [1, 8])
+
     def test_a_sync_that_the_origin_has_merged_meets_a_deletion(self):
         self.clone("A")
         self.done("branch", "create", "G", "side")

@@ -6,8 +6,9 @@
 
 #include "adapters/merge/base/merge_job.h"
 
-/* Is it certain that the source, or else the target, has replaced the table by an overwrite or a sync? */
-sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_has, sluice_error *err);
+/* May the source, or else the target, have replaced the table by an overwrite or a sync? After gc, that may be uncertain. */
+sluice_status mrg_may_have_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_may, bool *ret_is_certain,
+                                    sluice_error *err);
 /* Have both sides replaced it? False for a type with a key. */
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
 /* Fills an empty buffer with the list of what the source's commits have replaced (store/state/replacements.h). */

@@ -340,11 +340,14 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     return status;
 }
 
-sluice_status mrg_has_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_has, sluice_error *err)
+sluice_status mrg_may_have_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_may, bool *ret_is_certain,
+                                    sluice_error *err)
 {
     search s = {.job = job, .table = table, .judge = judge_replacing};
     PF_TRY(search_side(&s, source, err));
-    *ret_has = s.found == CERTAIN;
+    const bool is_taken_back = job->options->undo && source; /* its rows come back under their own ids */
+    *ret_is_certain = s.found == CERTAIN;
+    *ret_may = s.found == CERTAIN || (s.found == POSSIBLE && !is_taken_back);
     return SLUICE_OK;
 }
 

@@ -98,6 +98,10 @@ uint64_t mrg_count_passes(uint64_t bytes); /* so that each holds its part of the
 
 /* merge_successors.c: after mrg_find_theirs of the first base, and before mrg_merge_table. It may open the table. */
 sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err);
+/* Removes the rows that it will decide from `added`, the places of the target's and the source's new rows. `theirs` are the
+ * places in the first base of the rows that the source may have changed. */
+sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, const st_row_set *theirs,
+                                   st_row_set *const added[MRG_ANCESTORS], sluice_error *err);
 
 /* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);

@@ -562,9 +562,11 @@ static sluice_status spare_replaced(mrg_twins *all, uint32_t index, sluice_error
         if (st_row_set_count(*mrg_added_rows(all, side, index)) == 0)
             return SLUICE_OK;
     PF_TRY(mrg_both_replaced(all->job, type, &replaced, err));
-    for (uint32_t side = 0; side < MRG_ANCESTORS && !replaced && st_row_set_count(all->changed[index].from) > 0; side++)
-        PF_TRY(mrg_has_replaced(all->job, side == MRG_SOURCE, type->table, &replaced, err));
-    for (uint32_t side = 0; side < MRG_ANCESTORS && replaced; side++) {
+    if (!replaced) {
+        st_row_set *const added[] = {*mrg_added_rows(all, MRG_TARGET, index), *mrg_added_rows(all, MRG_SOURCE, index)};
+        return mrg_spare_successors(all->job, type, all->changed[index].from, added, err);
+    }
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
         st_row_set_free(*mrg_added_rows(all, side, index));
         *mrg_added_rows(all, side, index) = NULL;
     }
