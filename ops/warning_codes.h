@@ -37,7 +37,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(READING_DOUBTFUL, "reading-doubtful", MISREAD, "A file has a total or a note, or no longer fits its record.") \
     X(FILE_UNKNOWN, "file-unknown", MISREAD, "A file has a new name, while a remembered type has no input.") \
     X(FILE_MISSING, "file-missing", ADVICE, "A directory lacks a file that an earlier import has read, so its rows stay.") \
-    X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", MISREAD, "An earlier release did not record which member of JSON is which endpoint.") \
+    X(ENDPOINTS_UNRECORDED, "endpoints-unrecorded", MISREAD, "The graph does not record which member of JSON is which endpoint.") \
     X(LINK_UNRECORDED, "link-unrecorded", ADVICE, "Edges look like those of a link, but the graph remembers none.") \
     /* Values */ \
     X(KEPT_AS_TEXT, "kept-as-text", ADVICE, "Values that could have another type are stored as text.") \
