@@ -67,6 +67,30 @@ static bool is_cancelled(void *context)
     return op_outlet_ends(origin->outlet);
 }
 
+/* A hint's placeholder GRAPH would be shown as the clone. */
+static void redirect_hint(const char *source, sluice_error *err)
+{
+    static const char placeholder[] = " GRAPH";
+    char hint[sizeof err->hint], word[PF_WORD_BYTES];
+    if (pf_error_is(err, PF_REASON_NO_BRANCH))
+        pf_hint(err, "the origin, %.400s, lacks that branch", source);
+    if (pf_error_is(err, PF_REASON_NO_GRAPH)) {
+        pf_hint(err, "if the origin has moved, give its new place to the option set-url of `remote`");
+        return;
+    }
+    for (const char *at = err->hint; (at = strstr(at, placeholder)) != NULL;) {
+        const int before = (int)(at - err->hint);
+        const char *name = pf_word(word, source);
+        if (snprintf(hint, sizeof hint, "%.*s %s%s", before, err->hint, name, at + strlen(placeholder)) >=
+            (int)sizeof hint) {
+            pf_hint(err, "the cause is at the origin, %.400s", source);
+            return;
+        }
+        memcpy(err->hint, hint, sizeof hint);
+        at = err->hint + before + 1 + strlen(name);
+    }
+}
+
 sluice_status op_origin_ask(op_origin *origin, op_call *request, sluice_error *err)
 {
     request->path = origin->remote.source;
@@ -80,8 +104,8 @@ sluice_status op_origin_ask(op_origin *origin, op_call *request, sluice_error *e
     const sluice_status status = op_run(request, err);
     if (status != SLUICE_OK)
         op_origin_close(origin);
-    if (status != SLUICE_OK && pf_error_is(err, PF_REASON_NO_BRANCH)) /* its hint would name the clone */
-        pf_hint(err, "the origin, %.400s, lacks that branch", origin->remote.source);
+    if (status != SLUICE_OK && err)
+        redirect_hint(origin->remote.source, err);
     return status;
 }
 

@@ -240,7 +240,7 @@ static sluice_status complete_push(pusher *push, bool is_first, bool *ret_refuse
     *ret_refused = false;
     if (status != SLUICE_OK) {
         *ret_refused = is_refused(push, is_first, err) && co_forget_push(push->origin.call->graph, &cause) == SLUICE_OK;
-        if (!*ret_refused && err->committed != SLUICE_FALSE)
+        if (!*ret_refused && err->committed != SLUICE_FALSE && status != SLUICE_FENCED)
             pf_hint(err, "push again, which completes this push and sends nothing twice");
         if (cause.code != SLUICE_OK)
             op_note(push->origin.call, "the next push repeats this one: %s", cause.text);

@@ -173,6 +173,11 @@ class Pushes(ReplicaTest):
         for refusal in *refusals, self.run_program("pull", "copy"):
             self.assertRegex(refusal.err, r"(?s)another copy .*KEY_CONFLICT.*clone the origin again")
 
+    def test_a_missing_origin_is_no_reason_to_create_the_clone_again(self) -> None:
+        self.clone("A")
+        shutil.move(self.path("G"), self.path("moved"))
+        self.assertIn("set-url", self.refused(8, "pull", "A").err)
+
     def test_a_colliding_row_id_is_refused(self) -> None:
         same_block = {"SLUICE_TEST_ROW_BLOCK": "7"}
         for number, (type_name, rows) in enumerate((("P", "id,name\n%d,x\n"), ("K", "from,to,w\n1,1,%d\n"))):

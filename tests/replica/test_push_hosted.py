@@ -147,6 +147,7 @@ class Hosted(ReplicaTest):
         self.done("load", "A", "P=" + self.write("large.csv", "id,name\n" + rows))
         before = self.log("G")
         self.assertEqual(self.failure("push", "A", env=WRITER)["code"], "QUOTA")
+        self.assertRegex(self.run_program("push", "A", env=WRITER).err, "sluice gc http")
         self.assertEqual((self.log("G"), self.branches()), (before, ["main"]))
         self.done("query", "A", "MATCH (p:P) WHERE p.id > 1000 DELETE p")
         self.assertEqual(self.push(env=WRITER)["inserted"], 1)
@@ -157,7 +158,8 @@ class Hosted(ReplicaTest):
         self.insert(1000, graph="A")
         self.serve_graph(read_only=True)
         before = self.log("G")
-        self.assertEqual(self.failure("push", "A")["code"], "FENCED")
+        refusal = self.failure("push", "A")
+        self.assertEqual((refusal["code"], "push again" in refusal["hint"]), ("FENCED", False))
         self.assertEqual((self.log("G"), self.branches()), (before, ["main"]))
 
     def test_the_recipe_of_two_colleagues(self) -> None:
