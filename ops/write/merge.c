@@ -174,6 +174,7 @@ sluice_status op_run_merge(op_call *call, op_merge_fn *merge, void *context, co_
                                 .property_rules = op_arg(call, "rule")->items,
                                 .property_rule_count = op_number(call, "rule"),
                                 .sums_assignments = op_allows(call, OP_WARN_SUM_DOUBTFUL),
+                                .matches_by_id = op_allows(call, OP_WARN_REPLACEMENT_DOUBTFUL),
                                 .operation = find_arg(call, "op-id")->id,
                                 .if_head = find_arg(call, "if-head")->id,
                                 .message = op_text(call, "message"),

@@ -149,10 +149,36 @@ class Successors(ProgramTest):
         self.overwrite_and_forget("K", "from,to,w\n0,1,10\n0,1,11\n0,2,20\n")
         self.check("main", deleter, "divergent-replace", [10, 11, 20], [11, 20])
         self.check("main", updater, "divergent-replace", [10, 11, 20], [11, 15, 20])
-        self.graph.merge(deleter, keep_apart=True)
+        self.graph.merge(deleter, allow="replacement-doubtful")
         self.assertEqual(self.graph.count("K"), 3)
 
-    def test_nor_one_of_nodes(self) -> None:
+    def test_a_forgotten_branch_casts_no_doubt_on_a_type_that_it_has_not_filled(self) -> None:
+        editor = self.fork()
+        self.graph.query(DELETE, branch=editor)
+        self.graph.query(DELETE + INSERT)
+        self.overwrite_and_forget("N", "w\n1\n")
+        self.assertEqual(self.merged(editor, "main"), [11, 19, 20])
+
+    def test_keeping_look_alikes_apart_settles_no_doubt(self) -> None:
+        editor = self.fork()
+        self.graph.query(DELETE + " WITH a MATCH (c:P {id: 3}) CREATE (a)-[:K {w: 30}]->(c)", branch=editor)
+        self.overwrite_and_forget("K", "from,to,w\n0,1,10\n0,3,30\n")
+        self.assertRaises(sluice.MergeConflict, self.graph.merge, editor, keep_apart=True)
+        self.graph.merge(editor, keep_apart=True, on_conflict="theirs")
+        self.assertEqual(sorted(w for (w,) in self.graph.query("MATCH ()-[x]->() RETURN x.w")), [11, 30, 30])
+
+    def test_a_copy_is_no_look_alike_but_a_new_row_beside_it_is(self) -> None:
+        loader, parallel, updater = self.fork(), self.fork(), self.fork()
+        self.graph.load(edges([10, 11, 19, 20]), mode="overwrite", branch=loader)
+        self.graph.load(edges([10]), branch=parallel)
+        self.graph.query(UPDATE + INSERT, branch=updater)
+        self.check(loader, parallel, None, [10, 10, 11, 19, 20], [10, 10, 11, 19, 20])
+        self.assertEqual(self.merged(loader, updater), ["look-alike"])
+        self.graph.merge(loader, into=updater, pair="K.w")
+        found = self.graph.query("MATCH ()-[x]->() RETURN x.w ORDER BY x.w", branch=updater)
+        self.assertEqual([w for (w,) in found], [11, 15, 19, 20])
+
+    def test_a_forgotten_load_undoes_no_edit_of_nodes(self) -> None:
         editor = self.fork()
         self.graph.query("MATCH (a:N {w: 1}) DELETE a", branch=editor)
         self.overwrite_and_forget("N", "w\n1\n2\n3\n")

@@ -23,7 +23,7 @@ SCHEMA = {
     "nodes": {"P": {"key": "id", "properties": {"id": "int64", "name": "string", "n": "int64", "x0": "int64?"}}},
     "edges": {name: {"from": "P", "to": "P", "properties": {"w": "int64"}} for name in ("K", "Synced")},
 }
-LENIENT = ("--on-conflict", "theirs-value", "--allow", "sum-doubtful", "--no-strict", "--keep-apart")
+LENIENT = ("--on-conflict", "theirs-value", "--allow", "sum-doubtful", "--allow", "replacement-doubtful", "--no-strict")
 ROWS = (
     "MATCH (n) RETURN labels(n) AS labels, properties(n) AS own, null AS source, null AS target UNION ALL "
     "MATCH (a)-[e]->(b) "

@@ -69,6 +69,37 @@ class Replacements(ReplicaTest):
         self.done("pull", "A", "--on-conflict", "theirs")
         self.assertEqual(self.weights("A"), [1, 8])
 
+    def test_nor_a_node(self):
+        self.done("import", "G", self.write("L.csv", "a,v\nx,1\ny,5\n"), "--key", "L=")
+        self.clone("A")
+        for graph, value in ("G", 2), ("A", 3):
+            nodes = self.write("L.csv", f"a,v\nx,{value}\ny,5\n")
+            self.done("branch", "create", graph, "side")
+            self.done("import", graph, nodes, "--mode", "sync", "--branch", "side")
+            self.done("merge", graph, "side", "--delete-source")
+            self.done("query", graph, f"MATCH (p:P {{id: {value}}}) SET p.v = 1")
+            self.done("gc", graph, "--keep", "1")
+        self.check_conflict("divergent-replace", "pull", "A")
+        for options, values in (
+            (("--on-conflict", "theirs"), [2, 5]),
+            (("--on-conflict", "ours"), [3, 5]),
+            (("--allow", "replacement-doubtful"), [2, 3, 5]),
+        ):
+            self.done("branch", "create", "A", options[1])
+            self.done("pull", "A", "--branch", options[1], *options)
+            found = self.done("scan", "A", "L", "--branch", options[1], "--json").lines
+            self.assertEqual(sorted(row["v"] for row in found), values)
+
+    def test_an_assumed_replacement_can_be_denied(self):
+        self.clone("A")
+        self.done("query", "G", INSERT % 5)
+        self.done("query", "G", "MATCH (p:P) SET p.v = 1")
+        self.done("gc", "G", "--keep", "1")
+        self.done("import", "A", self.edges("1,2,1", "2,3,1", "3,1,6"), "--mode", "sync")
+        self.assertIn("--allow replacement-doubtful", self.failure("pull", "A")["hint"])
+        self.done("pull", "A", "--allow", "replacement-doubtful")
+        self.assertEqual(self.weights("A"), [1, 1, 5, 6])
+
     def test_a_sync_that_the_origin_has_merged_meets_a_deletion(self):
         self.clone("A")
         self.done("branch", "create", "G", "side")

@@ -334,7 +334,8 @@ static const char *remedy(const co_conflict *conflict)
         return "get with --branch shows each branch's version: change one of them, or resolve with --on-conflict ours "
                "or theirs; ours-value and theirs-value keep the row's other changes";
     case CO_CONFLICT_REPLACED:
-        return "to keep the changes of both branches, repeat the source's load on the target; --on-conflict ours or "
+        return "repeat the source's load on the target, with a file that has the changes of both; --on-conflict ours "
+               "or "
                "theirs discards the other branch's changes to the whole node type, or to the edges between those "
                "nodes, also outside --where";
     case CO_CONFLICT_ALIKE:

@@ -8,7 +8,10 @@
  * | another load, whose record is retained    | certain if its change set has the entire table      |
  * | another load, whose record has expired    | possible if the table was empty at a base           |
  * | one that this graph has never seen        | what its merge lists (store/state/replacements.h)   |
- * | any other, on a branch that gc removed    | possible                                            |
+ * | any other, on a branch that gc removed    | possible if a merge may have brought it             |
+ *
+ * A merge may have if it adds rows to the table, and has no list, or one that allows that. With the option `matches_by_id`,
+ * nothing is possible that is not certain.
  *
  * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
  * added rows, and the target's only if the source's gives evidence.
@@ -46,10 +49,11 @@ typedef struct search {
     PF_ARRAY(uint64_t) removed;      /* the incarnations that have no log */
     pf_number_map listed;            /* those for which a merge has a list */
     evidence found;
-    bool was_empty;        /* at a base */
-    bool synced, reverted; /* the kind of the commit that is certain */
-    bool applied;          /* a schema */
-    bool has_gaps;         /* gc has dropped the records of some commits */
+    bool was_empty;          /* at a base */
+    bool synced, reverted;   /* the kind of the commit that is certain */
+    bool applied;            /* a schema */
+    bool has_doubtful_merge; /* that may have brought a replacement of the table */
+    bool has_gaps;           /* gc has dropped the records of some commits */
 } search;
 
 static bool adds_rows(const st_commit *commit, uint64_t table)
@@ -121,13 +125,11 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
     return SLUICE_OK;
 }
 
-/* The list by which a merge stands for unseen commits; otherwise an empty one. */
-static sluice_status read_unseen(search *s, const st_record *record, const st_commit *commit, st_replacements *ret_list,
-                                 sluice_error *err)
+/* Reads the list of a merge, and notes the branches for which it stands. */
+static sluice_status read_list(search *s, const st_record *record, const st_commit *commit, st_replacements *ret_list,
+                               sluice_error *err)
 {
     PF_TRY(st_replacements_read(s->job->graph, record, commit, ret_list, err));
-    if (!ret_list->is_unseen)
-        *ret_list = (st_replacements){0};
     for (uint32_t i = 0; ret_list->is_unseen && i < commit->merged_count; i++)
         PF_TRY(pf_number_map_add(&s->listed, commit->merged[i].incarnation, 0, err));
     return SLUICE_OK;
@@ -136,10 +138,12 @@ static sluice_status read_unseen(search *s, const st_record *record, const st_co
 static sluice_status judge_replacing(search *s, const st_record *record, const st_commit *commit, uint32_t index,
                                      sluice_error *err)
 {
-    st_replacements unseen;
-    PF_TRY(read_unseen(s, record, commit, &unseen, err));
-    const st_replacement how = st_replacements_find(unseen, s->table);
-    if (how == ST_NOT_REPLACED) {
+    st_replacements list;
+    PF_TRY(read_list(s, record, commit, &list, err));
+    const st_replacement how = list.text ? st_replacements_find(list, s->table) : ST_MAYBE_REPLACED;
+    const bool is_doubtful = commit->merged_count > 0 && how != ST_NOT_REPLACED && adds_rows(commit, s->table);
+    s->has_doubtful_merge |= is_doubtful;
+    if (!list.is_unseen || how == ST_NOT_REPLACED || (how == ST_MAYBE_REPLACED && !is_doubtful)) {
         st_changes changes = {0};
         const sluice_status status = judge_load(s, record, commit, index, &changes, err);
         st_changes_free(&changes);
@@ -179,13 +183,13 @@ static bool is_worth_listing(const search *s, uint64_t table)
 static sluice_status collect_replaced(search *s, const st_record *record, const st_commit *commit, uint32_t index,
                                       sluice_error *err)
 {
-    st_replacements unseen;
+    st_replacements list;
     st_replacement how;
     st_changes changes = {0};
     uint64_t table = 0;
     sluice_status status = SLUICE_OK;
-    PF_TRY(read_unseen(s, record, commit, &unseen, err));
-    for (size_t i = 0; (how = st_replacements_get(unseen, i, &table)) != ST_NOT_REPLACED; i++)
+    PF_TRY(read_list(s, record, commit, &list, err));
+    for (size_t i = 0; list.is_unseen && (how = st_replacements_get(list, i, &table)) != ST_NOT_REPLACED; i++)
         if (table == ST_ANY_TABLE || is_worth_listing(s, table))
             PF_TRY(list_table(s, table, how, err));
     for (uint32_t i = 0; i < commit->edit_count && status == SLUICE_OK; i++) {
@@ -282,7 +286,8 @@ static sluice_status search_history(search *s, const st_history *own, const st_h
     for (uint32_t i = 0; i < own->count && s->found != CERTAIN && status == SLUICE_OK; i++)
         if (!st_history_has(other, &own->items[i]))
             status = search_log(s, &own->items[i], own, other, err);
-    for (size_t i = 0; i < s->removed.count && s->found == NONE; i++)
+    const bool may_be_in_removed = s->judge != judge_replacing || s->has_doubtful_merge;
+    for (size_t i = 0; i < s->removed.count && s->found == NONE && may_be_in_removed; i++)
         if (pf_number_map_find(&s->listed, s->removed.items[i]) == PF_NO_POSITION)
             s->found = POSSIBLE;
     PF_ARRAY_FREE(&s->removed);
@@ -337,6 +342,8 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
         status = search_history(s, &own, &other, err);
     st_history_free(&own);
     st_history_free(&other);
+    if (s->judge == judge_replacing && s->found == POSSIBLE && job->options->matches_by_id)
+        s->found = NONE;
     return status;
 }
 

@@ -89,6 +89,11 @@ sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
 /* For places of the target: if all are stored rows of the base too, replaces both by the base's, as mrg_target_row does. */
 sluice_status mrg_prefer_base(const mrg_job *job, st_table_reader **reader, st_row_set **places, sluice_error *err);
 
+/* For a conflict that assumes a replacement which gc has left uncertain. */
+#define MRG_DOUBT_REMEDY                                                                                               \
+    "if statements added the new rows, --allow replacement-doubtful keeps them as other rows; if a sync or an "        \
+    "overwrite did, --on-conflict ours or theirs keeps one version"
+
 /* merge_values.c: takes the place of mrg_merge_table, after mrg_find_theirs of the first base. */
 sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err);
 uint64_t mrg_hash_endpoints(const st_row_cursor *at);
@@ -98,10 +103,10 @@ uint64_t mrg_count_passes(uint64_t bytes); /* so that each holds its part of the
 
 /* merge_successors.c: after mrg_find_theirs of the first base, and before mrg_merge_table. It may open the table. */
 sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err);
-/* Removes the rows that it will decide from `added`, the places of the target's and the source's new rows. `theirs` are the
- * places in the first base of the rows that the source may have changed. */
-sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, const st_row_set *theirs,
-                                   st_row_set *const added[MRG_ANCESTORS], sluice_error *err);
+/* Removes the copies that a load has made, and the rows of the conflicts that it will report, from `added`: the places of the
+ * target's and the source's new rows. */
+sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, st_row_set *const added[MRG_ANCESTORS],
+                                   sluice_error *err);
 
 /* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);

@@ -12,13 +12,13 @@
  * | another row                                                     | one conflict                                |
  * | nothing                                                         | merge_decide.c decides                      |
  *
- * If gc has left it uncertain whether a load or statements have done this, an equal row is a conflict too. The option
- * keep-apart says that they were statements.
- * A group with such an edited row is *contested*. New rows in all other groups are compared as those of statements are.
+ * If gc has left it uncertain whether a load or statements have done this, an equal row is a conflict too. If that holds for
+ * both sides, all nodes of a type are one group, as they are when both have certainly replaced it.
  *
  * The conflict covers the loader's changes in the group. If the editor deleted the row, it also covers the editor's new
  * rows there, since one of them may be a successor too. A change counts only if it is one against every merge base.
  * An undo has no conflict in a group that an earlier undo or revert has already restored.
+ * The search for twins runs earlier, and skips the loader's copies and the rows of these conflicts, which only seem new.
  * Changed rows that do not fit in memory together are decided in several passes, by the hash of their group.
  */
 #include "adapters/common/deletes.h"
@@ -37,7 +37,7 @@ typedef enum row_role {
     DELETED,  /* by both */
     ADDED,    /* by the loader */
     INSERTED, /* by the editor */
-    PAIRED
+    ROLES
 } row_role;
 
 typedef struct changed_row {
@@ -45,23 +45,37 @@ typedef struct changed_row {
     pf_sha256 endpoints;    /* zero for a node */
     uint64_t id, place;
     row_role role;
+    bool is_paired;  /* it is a removed row, or the loader's copy of one */
+    bool keeps_edit; /* and the editor has changed that row */
 } changed_row;
 
 typedef struct side {
     st_snapshot *snapshot;
     st_row_set *ids[KINDS];
+    st_row_set *spared; /* places */
 } side;
 
-typedef struct matching {
+typedef enum grouping {
+    BY_ENDPOINTS,
+    BY_START, /* merge_links.c decides all edges from one node together */
+    BY_VALUES,
+    AS_ONE
+} grouping;
+
+typedef struct matching matching;
+typedef sluice_status group_fn(matching *all, changed_row *first, const changed_row *end, sluice_error *err);
+
+struct matching {
     mrg_job *job;
     mrg_table *table;
     bool source_loads;
     bool is_certain; /* that the loader has replaced the table */
+    grouping grouping;
     side loader, editor;
     PF_ARRAY(changed_row) rows;
     uint64_t part, parts;
     pf_buffer text;
-} matching;
+};
 
 static bool intersects(const st_row_set *a, const st_row_set *b)
 {
@@ -110,24 +124,20 @@ static sluice_status find_changes(const matching *all, side *of, sluice_error *e
     return status;
 }
 
-static sluice_status hash_group(matching *all, const st_row_cursor *at, uint64_t *ret_hash, sluice_error *err)
+static sluice_status add_row(matching *all, const st_row_cursor *at, changed_row row, sluice_error *err)
 {
-    if (!all->table->ends)
-        return mrg_hash_values(all->job, all->table, at, &all->text, ret_hash, err);
-    *ret_hash = mrg_hash_endpoints(at);
-    return SLUICE_OK;
-}
-
-static sluice_status add_row(matching *all, const st_row_cursor *at, uint64_t place, void *role, sluice_error *err)
-{
-    changed_row row = {.place = place, .role = *(const row_role *)role};
-    PF_TRY(hash_group(all, at, &row.group, err));
+    if (all->grouping == BY_ENDPOINTS)
+        row.group = mrg_hash_endpoints(at);
+    if (all->grouping == BY_START)
+        row.group = st_key_hash_row((const st_column *[]){&at->columns[0]}, 1, at->row);
+    if (all->grouping == BY_VALUES)
+        PF_TRY(mrg_hash_values(all->job, all->table, at, &all->text, &row.group, err));
     if ((row.group >> 32) % all->parts != all->part)
         return SLUICE_OK;
-    if (all->table->ends) {
+    if (all->grouping == BY_ENDPOINTS)
         PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &row.endpoints, err));
+    if (all->grouping != BY_VALUES)
         PF_TRY(mrg_hash_values(all->job, all->table, at, &all->text, &row.values, err));
-    }
     PF_TRY(st_place_row_id(at->reader, row.place, &row.id, err));
     if (st_row_set_contains(all->editor.ids[ST_UPDATED], row.id))
         row.role = UPDATED;
@@ -136,173 +146,65 @@ static sluice_status add_row(matching *all, const st_row_cursor *at, uint64_t pl
     return PF_ARRAY_PUSH(&all->rows, err, row);
 }
 
-typedef sluice_status row_fn(matching *all, const st_row_cursor *at, uint64_t place, void *context, sluice_error *err);
-
-static sluice_status visit_places(matching *all, st_snapshot *snapshot, const st_row_set *places, row_fn *each,
-                                  void *context, sluice_error *err)
+static sluice_status add_rows(matching *all, st_snapshot *snapshot, const st_row_set *ids, row_role role,
+                              sluice_error *err)
 {
     st_row_cursor at = {0};
-    st_row_iterator rows = {.set = places};
-    sluice_status status = SLUICE_OK;
+    st_row_set *places = NULL;
     PF_TRY(st_table_reader_get(snapshot, all->table->type->table, &at.reader, err));
+    PF_TRY(st_row_set_new(&places, err));
+    st_row_iterator rows = {.set = places};
+    sluice_status status = ad_row_places(at.reader, 0, ids, places, err);
     for (uint64_t place, step = 0; status == SLUICE_OK && st_row_next(&rows, &place); step++) {
         if (place >= at.end)
             st_row_cursor_close(&at);
         PF_GOTO(status, done, st_row_cursor_move(&at, place, err));
-        PF_GOTO(status, done, each(all, &at, place, context, err));
+        PF_GOTO(status, done, add_row(all, &at, (changed_row){.place = place, .role = role}, err));
         status = mrg_step(all->job, step, err);
     }
 done:
     st_row_cursor_close(&at);
-    return status;
-}
-
-static sluice_status visit_ids(matching *all, st_snapshot *snapshot, const st_row_set *ids, row_fn *each, void *context,
-                               sluice_error *err)
-{
-    st_table_reader *reader = NULL;
-    st_row_set *places = NULL;
-    PF_TRY(st_table_reader_get(snapshot, all->table->type->table, &reader, err));
-    PF_TRY(st_row_set_new(&places, err));
-    sluice_status status = ad_row_places(reader, 0, ids, places, err);
-    if (status == SLUICE_OK)
-        status = visit_places(all, snapshot, places, each, context, err);
     st_row_set_free(places);
     return status;
 }
 
-static sluice_status add_rows(matching *all, st_snapshot *snapshot, const st_row_set *ids, row_role role,
-                              sluice_error *err)
-{
-    return visit_ids(all, snapshot, ids, add_row, &role, err);
-}
-
-/* May the loader have replaced the table, and has it removed a row that the editor has changed? If so, it sets their ids. */
-static sluice_status find_contest(matching *all, bool *ret_found, sluice_error *err)
-{
-    st_row_set *const *loaded = all->loader.ids, *const *edited = all->editor.ids;
-    PF_TRY(
-        mrg_may_have_replaced(all->job, all->source_loads, all->table->type->table, ret_found, &all->is_certain, err));
-    if (!all->is_certain && all->job->options->keeps_apart)
-        *ret_found = false;
-    if (!*ret_found)
-        return SLUICE_OK;
-    PF_TRY(find_changes(all, &all->loader, err));
-    PF_TRY(find_changes(all, &all->editor, err));
-    *ret_found =
-        intersects(edited[ST_UPDATED], loaded[ST_DELETED]) || intersects(edited[ST_DELETED], loaded[ST_DELETED]);
-    return SLUICE_OK;
-}
-
-typedef sluice_status contest_fn(matching *all, void *context, sluice_error *err);
-
-/* Calls `each` with the target and then the source as the loader, if it has a contested group. `theirs` are the places in the
- * first base of the rows that the source may have changed. */
-static sluice_status visit_contests(mrg_job *job, mrg_table *table, const st_row_set *theirs, contest_fn *each,
-                                    void *context, sluice_error *err)
+/* Sets *ret_found if this side may have replaced the table, and then finds the changes of both. The caller frees the
+ * matching, also on failure. */
+static sluice_status begin_matching(mrg_job *job, mrg_table *table, bool source_loads, matching *ret_all,
+                                    bool *ret_found, sluice_error *err)
 {
     st_snapshot *const sides[] = {mrg_target(job), mrg_rows(&job->source)};
-    st_diff_rows ours = {0};
-    if (!mrg_is_keyless(table->type) || st_row_set_count(theirs) == 0)
+    const uint64_t id = table->type->table;
+    bool editor_may = false, editor_is_certain = false;
+    *ret_all = (matching){.job = job,
+                          .table = table,
+                          .source_loads = source_loads,
+                          .grouping = table->type->edge ? BY_ENDPOINTS : BY_VALUES,
+                          .loader.snapshot = sides[source_loads],
+                          .editor.snapshot = sides[!source_loads]};
+    PF_TRY(mrg_may_have_replaced(job, source_loads, id, ret_found, &ret_all->is_certain, err));
+    if (!*ret_found)
         return SLUICE_OK;
-    sluice_status status = st_diff_candidates(mrg_rows(&job->bases[0]), sides[0], table->type->table, &ours, err);
-    const bool may_contest = status == SLUICE_OK && intersects(theirs, ours.from);
-    st_diff_rows_free(&ours);
-    for (unsigned i = 0; i < 2 && may_contest && status == SLUICE_OK; i++) {
-        matching all = {.job = job,
-                        .table = table,
-                        .source_loads = i == 1,
-                        .loader.snapshot = sides[i],
-                        .editor.snapshot = sides[!i]};
-        bool is_contested = false;
-        status = find_contest(&all, &is_contested, err);
-        if (status == SLUICE_OK && is_contested)
-            status = each(&all, context, err);
-        free_ids(&all.loader);
-        free_ids(&all.editor);
-        PF_ARRAY_FREE(&all.rows);
-        pf_buffer_free(&all.text);
-    }
-    return status;
-}
-
-/* ---- the new rows of contested groups ---- */
-
-typedef struct sparing {
-    st_row_set *const *added; /* places, in the target and in the source */
-    bool is_link;             /* merge_links.c decides all edges from one node together, so they are one group */
-    pf_number_map groups;
-    st_row_set *spared; /* of one side */
-} sparing;
-
-static sluice_status hash_spared_group(matching *all, const sparing *found, const st_row_cursor *at, uint64_t *ret_hash,
-                                       sluice_error *err)
-{
-    if (!found->is_link)
-        return hash_group(all, at, ret_hash, err);
-    *ret_hash = st_key_hash_row((const st_column *[]){&at->columns[0]}, 1, at->row);
+    PF_TRY(find_changes(ret_all, &ret_all->loader, err));
+    PF_TRY(find_changes(ret_all, &ret_all->editor, err));
+    if (!table->type->edge && !ret_all->is_certain && st_row_set_count(ret_all->editor.ids[ST_INSERTED]) > 0)
+        PF_TRY(mrg_may_have_replaced(job, !source_loads, id, &editor_may, &editor_is_certain, err));
+    if (editor_may)
+        ret_all->grouping = AS_ONE;
     return SLUICE_OK;
 }
 
-static sluice_status note_group(matching *all, const st_row_cursor *at, uint64_t place, void *context,
-                                sluice_error *err)
+static void free_matching(matching *all)
 {
-    sparing *found = context;
-    uint64_t id = 0, group = 0;
-    PF_TRY(st_place_row_id(at->reader, place, &id, err));
-    if (!st_row_set_contains(all->loader.ids[ST_DELETED], id))
-        return SLUICE_OK;
-    PF_TRY(hash_spared_group(all, found, at, &group, err));
-    return pf_number_map_add(&found->groups, group, 0, err);
+    free_ids(&all->loader);
+    free_ids(&all->editor);
+    st_row_set_free(all->loader.spared);
+    st_row_set_free(all->editor.spared);
+    PF_ARRAY_FREE(&all->rows);
+    pf_buffer_free(&all->text);
 }
 
-static sluice_status note_spared(matching *all, const st_row_cursor *at, uint64_t place, void *context,
-                                 sluice_error *err)
-{
-    sparing *found = context;
-    uint64_t group = 0;
-    PF_TRY(hash_spared_group(all, found, at, &group, err));
-    if (pf_number_map_find(&found->groups, group) == PF_NO_POSITION)
-        return SLUICE_OK;
-    return st_row_set_add(found->spared, place, err);
-}
-
-static sluice_status spare_groups(matching *all, void *context, sluice_error *err)
-{
-    sparing *found = context;
-    st_snapshot *base = mrg_rows(&all->job->bases[0]);
-    mrg_links links = {0};
-    const sluice_status status = mrg_find_links(all->job, &links, err);
-    found->is_link = mrg_follows_links(&links, all->table);
-    PF_ARRAY_FREE(&links);
-    PF_TRY(status);
-    PF_TRY(visit_ids(all, base, all->editor.ids[ST_UPDATED], note_group, found, err));
-    PF_TRY(visit_ids(all, base, all->editor.ids[ST_DELETED], note_group, found, err));
-    for (uint32_t of = 0; of < MRG_ANCESTORS; of++) {
-        st_row_set_free(found->spared);
-        found->spared = NULL;
-        PF_TRY(st_row_set_new(&found->spared, err));
-        PF_TRY(visit_places(all, mrg_shown_side(all->job, of), found->added[of], note_spared, found, err));
-        PF_TRY(st_row_set_remove_set(found->added[of], found->spared, err));
-    }
-    return SLUICE_OK;
-}
-
-sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, const st_row_set *theirs,
-                                   st_row_set *const added[MRG_ANCESTORS], sluice_error *err)
-{
-    mrg_table table = {.type = type, .ends = type->edge ? 2 : 0};
-    sparing found = {.added = added};
-    sluice_status status = mrg_copy_specs(job, type, &table.specs, &table.count, err);
-    if (status == SLUICE_OK)
-        status = visit_contests(job, &table, theirs, spare_groups, &found, err);
-    st_type_columns_free(table.specs, table.count);
-    pf_number_map_free(&found.groups);
-    st_row_set_free(found.spared);
-    return status;
-}
-
-/* ---- deciding ---- */
+/* ---- groups ---- */
 
 static int compare_groups(const changed_row *one, const changed_row *two)
 {
@@ -324,6 +226,138 @@ static int compare_rows(const void *a, const void *b)
     return (one->id > two->id) - (one->id < two->id);
 }
 
+static void pair_equal_rows(const matching *all, changed_row *first, const changed_row *end)
+{
+    for (changed_row *old = first, *row = first; row < end; row++) {
+        if (old->values != row->values)
+            old = row;
+        if (row->role != ADDED || old->role >= ADDED || (old->role != REMOVED && !all->is_certain))
+            continue;
+        old->is_paired = row->is_paired = true;
+        old->keeps_edit = row->keeps_edit = old->role != REMOVED;
+        old++;
+    }
+}
+
+static bool is_unpaired(const changed_row *row, row_role role)
+{
+    return row->role == role && !row->is_paired;
+}
+
+/* Has the editor inserted each unpaired row that the loader added, with the same row id and values? */
+static bool has_added_rows(const changed_row *first, const changed_row *end)
+{
+    const changed_row *copy = first; /* the rows of both roles are in the same order */
+    for (const changed_row *row = first; row < end; row++) {
+        if (!is_unpaired(row, ADDED))
+            continue;
+        while (copy < end && (copy->role != INSERTED || copy->id != row->id))
+            copy++;
+        if (copy == end || copy->values != row->values)
+            return false;
+    }
+    return true;
+}
+
+typedef struct dispute {
+    const changed_row *edited; /* NULL: the group has no conflict */
+    bool covers_inserted;
+} dispute;
+
+static dispute find_dispute(const matching *all, const changed_row *first, const changed_row *end)
+{
+    const changed_row *any[ROLES] = {0};
+    for (const changed_row *row = first; row < end; row++)
+        if (!row->is_paired)
+            any[row->role] = row;
+    if (!any[ADDED] || (all->job->options->undo && !any[UPDATED] && has_added_rows(first, end)))
+        return (dispute){0};
+    return (dispute){any[UPDATED] ? any[UPDATED] : any[DELETED], any[DELETED] != NULL};
+}
+
+static bool is_disputed(dispute found, const changed_row *row)
+{
+    return found.edited && !row->is_paired && (row->role != INSERTED || found.covers_inserted);
+}
+
+static sluice_status visit_part(matching *all, group_fn *each, sluice_error *err)
+{
+    all->rows.count = 0;
+    PF_TRY(add_rows(all, mrg_rows(&all->job->bases[0]), all->loader.ids[ST_DELETED], REMOVED, err));
+    PF_TRY(add_rows(all, all->loader.snapshot, all->loader.ids[ST_INSERTED], ADDED, err));
+    PF_TRY(add_rows(all, all->editor.snapshot, all->editor.ids[ST_INSERTED], INSERTED, err));
+    PF_ARRAY_SORT(&all->rows, compare_rows);
+    for (size_t first = 0, end = 0; first < all->rows.count; first = end) {
+        while (end < all->rows.count && compare_groups(&all->rows.items[end], &all->rows.items[first]) == 0)
+            end++;
+        pair_equal_rows(all, all->rows.items + first, all->rows.items + end);
+        PF_TRY(each(all, all->rows.items + first, all->rows.items + end, err));
+    }
+    return SLUICE_OK;
+}
+
+/* Calls `each` for every group, whose equal rows are paired. */
+static sluice_status visit_groups(matching *all, group_fn *each, sluice_error *err)
+{
+    const uint64_t rows = st_row_set_count(all->loader.ids[ST_DELETED]) +
+                          st_row_set_count(all->loader.ids[ST_INSERTED]) +
+                          st_row_set_count(all->editor.ids[ST_INSERTED]);
+    all->parts = all->grouping == AS_ONE ? 1 : mrg_count_passes(2 * rows * sizeof(changed_row));
+    for (; all->part < all->parts; all->part++)
+        PF_TRY(visit_part(all, each, err));
+    return SLUICE_OK;
+}
+
+/* ---- the rows that only seem new ---- */
+
+static sluice_status spare_group(matching *all, changed_row *first, const changed_row *end, sluice_error *err)
+{
+    const dispute found = find_dispute(all, first, end);
+    bool follows_link = false;
+    for (const changed_row *row = first; row < end && all->grouping == BY_START; row++)
+        follows_link |= row->role == UPDATED || row->role == DELETED;
+    for (const changed_row *row = first; row < end; row++)
+        if (row->role >= ADDED && (row->is_paired || follows_link || is_disputed(found, row)))
+            PF_TRY(st_row_set_add(row->role == ADDED ? all->loader.spared : all->editor.spared, row->place, err));
+    return SLUICE_OK;
+}
+
+static sluice_status spare_rows(matching *all, st_row_set *const added[MRG_ANCESTORS], sluice_error *err)
+{
+    mrg_links links = {0};
+    if (st_row_set_count(all->loader.ids[ST_DELETED]) == 0)
+        return SLUICE_OK;
+    const sluice_status status = mrg_find_links(all->job, &links, err);
+    if (mrg_follows_links(&links, all->table))
+        all->grouping = BY_START;
+    PF_ARRAY_FREE(&links);
+    PF_TRY(status);
+    PF_TRY(st_row_set_new(&all->loader.spared, err));
+    PF_TRY(st_row_set_new(&all->editor.spared, err));
+    PF_TRY(visit_groups(all, spare_group, err));
+    PF_TRY(st_row_set_remove_set(added[all->source_loads ? MRG_SOURCE : MRG_TARGET], all->loader.spared, err));
+    return st_row_set_remove_set(added[all->source_loads ? MRG_TARGET : MRG_SOURCE], all->editor.spared, err);
+}
+
+sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, st_row_set *const added[MRG_ANCESTORS],
+                                   sluice_error *err)
+{
+    mrg_table table = {.type = type, .ends = type->edge ? 2 : 0};
+    sluice_status status = mrg_copy_specs(job, type, &table.specs, &table.count, err);
+    for (unsigned i = 0; i < 2 && status == SLUICE_OK; i++) {
+        matching all;
+        bool is_loader = false;
+        status = begin_matching(job, &table, i == 1, &all, &is_loader, err);
+        if (status == SLUICE_OK && is_loader)
+            status = spare_rows(&all, added, err);
+        free_matching(&all);
+    }
+    st_type_columns_free(table.specs, table.count);
+    return status;
+}
+
+/* ---- deciding ---- */
+
 static sluice_status settle(mrg_table *table, const changed_row *row, bool source_wins, sluice_error *err)
 {
     if (!table->settled) {
@@ -334,23 +368,6 @@ static sluice_status settle(mrg_table *table, const changed_row *row, bool sourc
     return source_wins ? st_row_set_add(table->conceded, row->id, err) : SLUICE_OK;
 }
 
-static sluice_status pair_equal_rows(const matching *all, changed_row *first, const changed_row *end, sluice_error *err)
-{
-    for (changed_row *old = first, *row = first; row < end; row++) {
-        if (old->values != row->values)
-            old = row;
-        if (row->role != ADDED || old->role >= ADDED || (old->role != REMOVED && !all->is_certain))
-            continue;
-        if (old->role != REMOVED) {
-            PF_TRY(settle(all->table, old, !all->source_loads, err));
-            PF_TRY(settle(all->table, row, !all->source_loads, err));
-        }
-        old->role = row->role = PAIRED;
-        old++;
-    }
-    return SLUICE_OK;
-}
-
 static sluice_status report(const matching *all, const changed_row *row, sluice_error *err)
 {
     static const char *const texts[2][2] = {
@@ -359,90 +376,65 @@ static sluice_status report(const matching *all, const changed_row *row, sluice_
         {"replaced by a load here, changed or deleted in the other branch",
          "changed or deleted here, replaced by a load in the other branch"}};
     mrg_job *job = all->job;
-    const uint32_t listed = job->result->conflict_count;
     st_table_reader *base = NULL;
     PF_ASSERT(all->table->ends || !all->is_certain); /* the nodes of a group are equal, so they pair up */
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), all->table->type->table, &base, err));
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, base, row->place, NULL, &st_snapshot_view(job->write->base)->head,
                         &job->result->source_head, texts[all->is_certain][all->source_loads], err));
-    if (job->result->conflict_count == listed)
-        return SLUICE_OK;
-    job->result->conflicts[listed].remedy =
-        all->is_certain
-            ? "--on-conflict ours or theirs keeps one branch's version of the replaced edges between those nodes"
-            : "if a sync or an overwrite added the new rows, --on-conflict ours or theirs keeps one branch's version; "
-              "if statements did, --keep-apart keeps them as other rows";
+    if (all->is_certain)
+        mrg_advise_last(
+            job, "--on-conflict ours or theirs keeps one branch's version of the replaced edges between those nodes",
+            NULL);
+    else
+        mrg_advise_last(job, MRG_DOUBT_REMEDY, MRG_DOUBT_REMEDY);
     return SLUICE_OK;
 }
 
-/* Has the editor inserted each unpaired row that the loader added, with the same row id and values? */
-static bool has_added_rows(const changed_row *first, const changed_row *end)
-{
-    const changed_row *copy = first; /* the rows of both roles are in the same order */
-    for (const changed_row *row = first; row < end; row++) {
-        if (row->role != ADDED)
-            continue;
-        while (copy < end && (copy->role != INSERTED || copy->id != row->id))
-            copy++;
-        if (copy == end || copy->values != row->values)
-            return false;
-    }
-    return true;
-}
-
-static sluice_status decide_group(const matching *all, changed_row *first, const changed_row *end, sluice_error *err)
+static sluice_status decide_group(matching *all, changed_row *first, const changed_row *end, sluice_error *err)
 {
     const co_merge_rule rule = all->job->options->rule;
-    const changed_row *any[PAIRED + 1] = {0};
-    PF_TRY(pair_equal_rows(all, first, end, err));
-    for (const changed_row *row = first; row < end; row++)
-        any[row->role] = row;
-    const changed_row *edited = any[UPDATED] ? any[UPDATED] : any[DELETED];
-    if (!edited || !any[ADDED])
-        return SLUICE_OK;
-    if (all->table->settled && st_row_set_contains(all->table->settled, edited->id))
-        return SLUICE_OK; /* with the other side as the loader */
-    if (all->job->options->undo && !any[UPDATED] && has_added_rows(first, end))
-        return SLUICE_OK;
-    for (const changed_row *row = first; row < end; row++)
-        if (row->role != PAIRED && (row->role != INSERTED || any[DELETED]))
+    dispute found = find_dispute(all, first, end);
+    if (found.edited && all->table->settled && st_row_set_contains(all->table->settled, found.edited->id))
+        found.edited = NULL; /* it was decided with the other side as the loader */
+    for (const changed_row *row = first; row < end; row++) {
+        if (row->keeps_edit)
+            PF_TRY(settle(all->table, row, !all->source_loads, err));
+        if (is_disputed(found, row))
             PF_TRY(settle(all->table, row, rule == CO_MERGE_THEIRS, err));
-    return rule == CO_MERGE_FAIL ? report(all, edited, err) : SLUICE_OK;
-}
-
-static sluice_status decide_part(matching *all, sluice_error *err)
-{
-    all->rows.count = 0;
-    PF_TRY(add_rows(all, mrg_rows(&all->job->bases[0]), all->loader.ids[ST_DELETED], REMOVED, err));
-    PF_TRY(add_rows(all, all->loader.snapshot, all->loader.ids[ST_INSERTED], ADDED, err));
-    PF_TRY(add_rows(all, all->editor.snapshot, all->editor.ids[ST_INSERTED], INSERTED, err));
-    PF_ARRAY_SORT(&all->rows, compare_rows);
-    for (size_t first = 0, end = 0; first < all->rows.count; first = end) {
-        while (end < all->rows.count && compare_groups(&all->rows.items[end], &all->rows.items[first]) == 0)
-            end++;
-        PF_TRY(decide_group(all, all->rows.items + first, all->rows.items + end, err));
     }
-    return SLUICE_OK;
+    return found.edited && rule == CO_MERGE_FAIL ? report(all, found.edited, err) : SLUICE_OK;
 }
 
-static sluice_status decide(matching *all, void *context, sluice_error *err)
+static sluice_status decide(matching *all, sluice_error *err)
 {
     st_row_set *const *loaded = all->loader.ids, *const *edited = all->editor.ids;
-    (void)context;
+    const bool chooses_loader = all->job->options->rule == (all->source_loads ? CO_MERGE_THEIRS : CO_MERGE_OURS);
     /* The loader's edges name its own copies of nodes. Choosing the loader must keep those, or nothing would merge. */
-    if (!all->table->type->edge && all->job->options->rule == (all->source_loads ? CO_MERGE_THEIRS : CO_MERGE_OURS))
+    if (all->grouping == BY_VALUES && chooses_loader)
+        return SLUICE_OK;
+    if (!intersects(edited[ST_UPDATED], loaded[ST_DELETED]) && !intersects(edited[ST_DELETED], loaded[ST_DELETED]))
         return SLUICE_OK;
     if (!all->table->source)
         PF_TRY(mrg_open_table(all->job, all->table, err));
-    const uint64_t rows = st_row_set_count(loaded[ST_DELETED]) + st_row_set_count(loaded[ST_INSERTED]) +
-                          st_row_set_count(edited[ST_INSERTED]);
-    all->parts = mrg_count_passes(2 * rows * sizeof(changed_row));
-    for (; all->part < all->parts; all->part++)
-        PF_TRY(decide_part(all, err));
-    return SLUICE_OK;
+    return visit_groups(all, decide_group, err);
 }
 
 sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err)
 {
-    return visit_contests(job, table, table->theirs.from, decide, NULL, err);
+    st_diff_rows ours = {0};
+    if (!mrg_is_keyless(table->type) || st_row_set_count(table->theirs.from) == 0)
+        return SLUICE_OK;
+    sluice_status status =
+        st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &ours, err);
+    const bool contested = status == SLUICE_OK && intersects(table->theirs.from, ours.from);
+    st_diff_rows_free(&ours);
+    for (unsigned i = 0; i < 2 && contested && status == SLUICE_OK; i++) {
+        matching all;
+        bool is_loader = false;
+        status = begin_matching(job, table, i == 1, &all, &is_loader, err);
+        if (status == SLUICE_OK && is_loader)
+            status = decide(&all, err);
+        free_matching(&all);
+    }
+    return status;
 }

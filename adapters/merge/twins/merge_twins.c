@@ -564,7 +564,7 @@ static sluice_status spare_replaced(mrg_twins *all, uint32_t index, sluice_error
     PF_TRY(mrg_both_replaced(all->job, type, &replaced, err));
     if (!replaced) {
         st_row_set *const added[] = {*mrg_added_rows(all, MRG_TARGET, index), *mrg_added_rows(all, MRG_SOURCE, index)};
-        return mrg_spare_successors(all->job, type, all->changed[index].from, added, err);
+        return mrg_spare_successors(all->job, type, added, err);
     }
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
         st_row_set_free(*mrg_added_rows(all, side, index));
