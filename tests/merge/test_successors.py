@@ -194,6 +194,48 @@ class Successors(ProgramTest):
         self.assertEqual(self.merged(loader, editor, "theirs", "N"), [1, 2, 3])
 
 
+class GeneratedKeys(ProgramTest):
+    """An overwrite by label gives its nodes new keys."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.done("init", "G", "--open")
+        self.overwrite("main", 1, 5)
+        for name in "loader", "editor":
+            self.done("branch", "create", "G", name)
+        self.numbers = itertools.count()
+
+    def overwrite(self, branch: str, *values: int) -> None:
+        rows = self.write("L.csv", "".join(f"{value}\n" for value in ("v", *values)))
+        self.load(f":L={rows}", "--mode", "overwrite", "--branch", branch)
+
+    def check(self, expected: list[int], *options: str) -> None:
+        for source, target in ("loader", "editor"), ("editor", "loader"):
+            into = f"b{next(self.numbers)}"
+            self.done("branch", "create", "G", into, "--from", target)
+            self.done("merge", "G", source, "--into", into, *options)
+            found = self.done("query", "G", "MATCH (n:L) RETURN n.v AS v ORDER BY v", "--branch", into, "--json")
+            self.assertEqual([row["v"] for row in found.lines], expected, source)
+        self.clean()
+
+    def test_a_deletion_is_kept(self) -> None:
+        self.overwrite("loader", 1, 5, 7)
+        self.done("query", "G", "MATCH (n:L {v: 5}) DELETE n", "--branch", "editor")
+        self.check([1, 7])
+
+    def test_an_update_is_kept(self) -> None:
+        self.overwrite("loader", 1, 5, 7)
+        self.done("query", "G", "MATCH (n:L {v: 5}) SET n.v = 6", "--branch", "editor")
+        self.check([1, 6, 7])
+
+    def test_the_copies_of_both_sides_are_look_alikes(self) -> None:
+        self.overwrite("loader", 1, 5)
+        self.overwrite("editor", 1)
+        self.refused(3, "merge", "G", "loader", "--into", "editor")
+        self.check([1], "--pair", "L.v")
+        self.check([1, 1], "--keep-apart")
+
+
 class SharedHashes(ProgramTest):
     """Edges between different nodes are in different groups, even if their endpoints have the same hash."""
 

@@ -15,6 +15,9 @@
  * If gc has left it uncertain whether a load or statements have done this, an equal row is a conflict too. If that holds for
  * both sides, all nodes of a type are one group, as they are when both have certainly replaced it.
  *
+ * Nodes with a generated key are matched too, since an overwrite gives them new keys. But a new node that the editor has too,
+ * by its key or its values, is left to the search for twins.
+ *
  * The conflict covers the loader's changes in the group. If the editor deleted the row, it also covers the editor's new
  * rows there, since one of them may be a successor too. A change counts only if it is one against every merge base.
  * An undo has no conflict in a group that an earlier undo or revert has already restored.
@@ -96,15 +99,32 @@ static void free_ids(side *of)
 
 typedef struct narrowing {
     side earlier, *now;
+    st_snapshot *base;
+    uint64_t table;
 } narrowing;
+
+/* A row that a side has updated or deleted has its id in the base. The diff gives the id only of a row without a key. */
+static sluice_status read_id(const narrowing *sets, const st_row_change *change, uint64_t *ret_id, sluice_error *err)
+{
+    const bool is_new = change->kind == ST_INSERTED;
+    const st_row_place at = is_new ? change->to : change->from;
+    st_table_reader *reader = NULL;
+    *ret_id = change->row_id;
+    if (change->row_id != 0)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(is_new ? sets->now->snapshot : sets->base, sets->table, &reader, err));
+    return st_place_row_id(reader, ST_PLACE(at.fragment, at.position), ret_id, err);
+}
 
 static sluice_status note_change(void *context, const st_row_change *change, sluice_error *err)
 {
     const narrowing *sets = context;
     const st_row_set *earlier = sets->earlier.ids[change->kind];
-    if (earlier && !st_row_set_contains(earlier, change->row_id))
+    uint64_t id = 0;
+    PF_TRY(read_id(sets, change, &id, err));
+    if (earlier && !st_row_set_contains(earlier, id))
         return SLUICE_OK;
-    return st_row_set_add(sets->now->ids[change->kind], change->row_id, err);
+    return st_row_set_add(sets->now->ids[change->kind], id, err);
 }
 
 static sluice_status find_changes(const matching *all, side *of, sluice_error *err)
@@ -112,13 +132,12 @@ static sluice_status find_changes(const matching *all, side *of, sluice_error *e
     const st_diff_options options = {.watch = all->job->options->watch};
     sluice_status status = SLUICE_OK;
     for (uint32_t i = 0; i < all->job->base_count && status == SLUICE_OK; i++) {
-        narrowing sets = {*of, of};
+        narrowing sets = {*of, of, mrg_rows(&all->job->bases[i]), all->table->type->table};
         *of = (side){.snapshot = of->snapshot};
         for (unsigned k = 0; k < KINDS && status == SLUICE_OK; k++)
             status = st_row_set_new(&of->ids[k], err);
         if (status == SLUICE_OK)
-            status = st_diff_table_with(mrg_rows(&all->job->bases[i]), of->snapshot, all->table->type->table, &options,
-                                        note_change, &sets, err);
+            status = st_diff_table_with(sets.base, of->snapshot, sets.table, &options, note_change, &sets, err);
         free_ids(&sets.earlier);
     }
     return status;
@@ -187,7 +206,8 @@ static sluice_status begin_matching(mrg_job *job, mrg_table *table, bool source_
         return SLUICE_OK;
     PF_TRY(find_changes(ret_all, &ret_all->loader, err));
     PF_TRY(find_changes(ret_all, &ret_all->editor, err));
-    if (!table->type->edge && !ret_all->is_certain && st_row_set_count(ret_all->editor.ids[ST_INSERTED]) > 0)
+    if (!table->type->edge && mrg_is_keyless(table->type) && !ret_all->is_certain &&
+        st_row_set_count(ret_all->editor.ids[ST_INSERTED]) > 0)
         PF_TRY(mrg_may_have_replaced(job, !source_loads, id, &editor_may, &editor_is_certain, err));
     if (editor_may)
         ret_all->grouping = AS_ONE;
@@ -394,6 +414,8 @@ static sluice_status decide_group(matching *all, changed_row *first, const chang
 {
     const co_merge_rule rule = all->job->options->rule;
     dispute found = find_dispute(all, first, end);
+    if (!mrg_is_keyless(all->table->type) && end[-1].role == INSERTED)
+        return SLUICE_OK;
     if (found.edited && all->table->settled && st_row_set_contains(all->table->settled, found.edited->id))
         found.edited = NULL; /* it was decided with the other side as the loader */
     for (const changed_row *row = first; row < end; row++) {
@@ -405,6 +427,30 @@ static sluice_status decide_group(matching *all, changed_row *first, const chang
     return found.edited && rule == CO_MERGE_FAIL ? report(all, found.edited, err) : SLUICE_OK;
 }
 
+/* Removes from the loader's new rows those whose key the editor has too. */
+static sluice_status drop_twins(matching *all, sluice_error *err)
+{
+    const uint64_t table = all->table->type->table;
+    st_table_reader *loader = NULL, *editor = NULL;
+    st_row_set *sets[4] = {0}; /* the places of the new rows of each side; those of the twins, and their ids */
+    sluice_status status;
+    PF_TRY(st_table_reader_get(all->loader.snapshot, table, &loader, err));
+    PF_TRY(st_table_reader_get(all->editor.snapshot, table, &editor, err));
+    for (unsigned i = 0; i < 4; i++)
+        PF_GOTO(status, done, st_row_set_new(&sets[i], err));
+    PF_GOTO(status, done, ad_row_places(loader, 0, all->loader.ids[ST_INSERTED], sets[0], err));
+    PF_GOTO(status, done, ad_row_places(editor, 0, all->editor.ids[ST_INSERTED], sets[1], err));
+    PF_GOTO(status, done,
+            mrg_semi_join(all->job, (st_join_side){loader, sets[0], ST_RUN_KEY, 0},
+                          (st_join_side){editor, sets[1], ST_RUN_KEY, 0}, sets[2], err));
+    PF_GOTO(status, done, ad_row_ids(loader, sets[2], sets[3], err));
+    status = st_row_set_remove_set(all->loader.ids[ST_INSERTED], sets[3], err);
+done:
+    for (unsigned i = 0; i < 4; i++)
+        st_row_set_free(sets[i]);
+    return status;
+}
+
 static sluice_status decide(matching *all, sluice_error *err)
 {
     st_row_set *const *loaded = all->loader.ids, *const *edited = all->editor.ids;
@@ -414,6 +460,8 @@ static sluice_status decide(matching *all, sluice_error *err)
         return SLUICE_OK;
     if (!intersects(edited[ST_UPDATED], loaded[ST_DELETED]) && !intersects(edited[ST_DELETED], loaded[ST_DELETED]))
         return SLUICE_OK;
+    if (!mrg_is_keyless(all->table->type))
+        PF_TRY(drop_twins(all, err));
     if (!all->table->source)
         PF_TRY(mrg_open_table(all->job, all->table, err));
     return visit_groups(all, decide_group, err);
@@ -422,7 +470,8 @@ static sluice_status decide(matching *all, sluice_error *err)
 sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     st_diff_rows ours = {0};
-    if (!mrg_is_keyless(table->type) || st_row_set_count(table->theirs.from) == 0)
+    const bool may_have_copies = table->type->edge ? mrg_is_keyless(table->type) : mrg_may_have_twins(table->type);
+    if (!may_have_copies || st_row_set_count(table->theirs.from) == 0)
         return SLUICE_OK;
     sluice_status status =
         st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &ours, err);

@@ -122,6 +122,8 @@ sluice_status mrg_hash_values(const mrg_job *job, const mrg_table *table, const 
         const st_column *column = &at->columns[i];
         if (column->type == ST_LIST_OF(ST_INT64) && strcmp(table->specs[i].name, ST_PROPERTY_TWINS) == 0)
             continue;
+        if (st_has_generated_key(table->type) && i == table->ends + table->type->key[0])
+            continue;
         const bool is_narrow = column->type == ST_FLOAT32 && mrg_reads_column(job, table, i, ST_FLOAT32);
         if (is_narrow && !st_column_is_null(column, at->row)) { /* a newer fragment may be wider */
             const double wide = (double)((const float *)column->values)[at->row];
