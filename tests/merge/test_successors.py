@@ -209,13 +209,16 @@ class GeneratedKeys(ProgramTest):
         rows = self.write("L.csv", "".join(f"{value}\n" for value in ("v", *values)))
         self.load(f":L={rows}", "--mode", "overwrite", "--branch", branch)
 
+    def values(self, branch: str) -> list[int]:
+        found = self.done("query", "G", "MATCH (n:L) RETURN n.v AS v ORDER BY v", "--branch", branch, "--json")
+        return [row["v"] for row in found.lines]
+
     def check(self, expected: list[int], *options: str) -> None:
         for source, target in ("loader", "editor"), ("editor", "loader"):
             into = f"b{next(self.numbers)}"
             self.done("branch", "create", "G", into, "--from", target)
             self.done("merge", "G", source, "--into", into, *options)
-            found = self.done("query", "G", "MATCH (n:L) RETURN n.v AS v ORDER BY v", "--branch", into, "--json")
-            self.assertEqual([row["v"] for row in found.lines], expected, source)
+            self.assertEqual(self.values(into), expected, source)
         self.clean()
 
     def test_a_deletion_is_kept(self) -> None:
@@ -227,6 +230,23 @@ class GeneratedKeys(ProgramTest):
         self.overwrite("loader", 1, 5, 7)
         self.done("query", "G", "MATCH (n:L {v: 5}) SET n.v = 6", "--branch", "editor")
         self.check([1, 6, 7])
+
+    def test_two_overwrites_with_different_nodes_conflict(self) -> None:
+        self.overwrite("loader", 2, 5)
+        self.overwrite("editor", 3, 5)
+        refusal = self.run_program("merge", "G", "loader", "--into", "editor", "--pair", "L.v")
+        self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 1))
+        for rule, expected in ("theirs", [2, 5]), ("ours", [3, 5]):
+            self.done("branch", "create", "G", rule, "--from", "editor")
+            self.done("merge", "G", "loader", "--into", rule, "--pair", "L.v", "--on-conflict", rule)
+            self.assertEqual(self.values(rule), expected)
+        self.check([2, 3, 5, 5], "--keep-apart")
+
+    def test_unless_a_unique_value_identifies_them(self) -> None:
+        for branch, value in ("loader", 2), ("editor", 3):
+            self.done("query", "G", "CREATE CONSTRAINT FOR (n:L) REQUIRE n.v IS UNIQUE", "--branch", branch)
+            self.overwrite(branch, value, 5)
+        self.check([2, 3, 5])
 
     def test_the_copies_of_both_sides_are_look_alikes(self) -> None:
         self.overwrite("loader", 1, 5)
