@@ -33,7 +33,8 @@
 #include "platform/check.h"
 #include "store/schema/rules.h"
 
-#define KINDS 3 /* of st_difference */
+#define KINDS     3                      /* of st_difference */
+#define FOCUS_MAX (16 * mrg_many_rows()) /* rows that the editor has inserted */
 
 /* Equal rows are paired in this order, so a copy that the loader dropped is first one that the editor deleted. */
 typedef enum row_role {
@@ -77,6 +78,8 @@ struct matching {
     bool is_certain; /* that the loader has replaced the table */
     grouping grouping;
     side loader, editor;
+    bool is_focused;     /* on the groups in which the editor has inserted rows */
+    pf_number_map focus; /* their hashes */
     PF_ARRAY(changed_row) rows;
     uint64_t part, parts;
     pf_buffer text;
@@ -153,7 +156,10 @@ static sluice_status add_row(matching *all, const st_row_cursor *at, changed_row
         row.group = st_key_hash_row((const st_column *[]){&at->columns[0]}, 1, at->row);
     if (all->grouping == BY_VALUES)
         PF_TRY(mrg_hash_values(all->job, all->table, at, &all->text, &row.group, err));
-    if ((row.group >> 32) % all->parts != all->part)
+    if (all->is_focused && row.role == INSERTED)
+        PF_TRY(pf_number_map_add(&all->focus, row.group, 0, err));
+    if ((row.group >> 32) % all->parts != all->part ||
+        (all->is_focused && pf_number_map_find(&all->focus, row.group) == PF_NO_POSITION))
         return SLUICE_OK;
     if (all->grouping == BY_ENDPOINTS)
         PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &row.endpoints, err));
@@ -222,6 +228,7 @@ static void free_matching(matching *all)
     free_ids(&all->editor);
     st_row_set_free(all->loader.spared);
     st_row_set_free(all->editor.spared);
+    pf_number_map_free(&all->focus);
     PF_ARRAY_FREE(&all->rows);
     pf_buffer_free(&all->text);
 }
@@ -306,9 +313,9 @@ static bool is_disputed(dispute found, const changed_row *row)
 static sluice_status visit_part(matching *all, group_fn *each, sluice_error *err)
 {
     all->rows.count = 0;
+    PF_TRY(add_rows(all, all->editor.snapshot, all->editor.ids[ST_INSERTED], INSERTED, err)); /* they set the focus */
     PF_TRY(add_rows(all, mrg_rows(&all->job->bases[0]), all->loader.ids[ST_DELETED], REMOVED, err));
     PF_TRY(add_rows(all, all->loader.snapshot, all->loader.ids[ST_INSERTED], ADDED, err));
-    PF_TRY(add_rows(all, all->editor.snapshot, all->editor.ids[ST_INSERTED], INSERTED, err));
     PF_ARRAY_SORT(&all->rows, compare_rows);
     for (size_t first = 0, end = 0; first < all->rows.count; first = end) {
         while (end < all->rows.count && compare_groups(&all->rows.items[end], &all->rows.items[first]) == 0)
@@ -325,7 +332,7 @@ static sluice_status visit_groups(matching *all, group_fn *each, sluice_error *e
     const uint64_t rows = st_row_set_count(all->loader.ids[ST_DELETED]) +
                           st_row_set_count(all->loader.ids[ST_INSERTED]) +
                           st_row_set_count(all->editor.ids[ST_INSERTED]);
-    all->parts = all->grouping == AS_ONE ? 1 : mrg_count_passes(2 * rows * sizeof(changed_row));
+    all->parts = all->grouping == AS_ONE || all->is_focused ? 1 : mrg_count_passes(2 * rows * sizeof(changed_row));
     for (; all->part < all->parts; all->part++)
         PF_TRY(visit_part(all, each, err));
     return SLUICE_OK;
@@ -357,6 +364,7 @@ static sluice_status spare_rows(matching *all, st_row_set *const added[MRG_ANCES
     PF_TRY(status);
     PF_TRY(st_row_set_new(&all->loader.spared, err));
     PF_TRY(st_row_set_new(&all->editor.spared, err));
+    all->is_focused = st_row_set_count(all->editor.ids[ST_INSERTED]) <= FOCUS_MAX;
     PF_TRY(visit_groups(all, spare_group, err));
     PF_TRY(st_row_set_remove_set(added[all->source_loads ? MRG_SOURCE : MRG_TARGET], all->loader.spared, err));
     return st_row_set_remove_set(added[all->source_loads ? MRG_TARGET : MRG_SOURCE], all->editor.spared, err);
