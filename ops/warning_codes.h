@@ -63,7 +63,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(ROWS_SIMILAR, "rows-similar", MISREAD, "Both sides added equal rows, or rows that could not be searched for twins.") \
     X(LINK_MIXED, "link-mixed", MISREAD, "Merged rows have references that neither side had, so their edges may be wrong.") \
     X(SUM_DOUBTFUL, "sum-doubtful", MISREAD, "The rule sum would add changes that may not be increments. That is a conflict unless this code is allowed.") \
-    X(REPLACEMENT_DOUBTFUL, "replacement-doubtful", MISREAD, "Expired commits may have replaced rows without a key. That can be a conflict unless this code is allowed.") \
+    X(REPLACEMENT_DOUBTFUL, "replacement-doubtful", MISREAD, "New rows may be versions of rows that the other side has changed. That is a conflict unless this code is allowed.") \
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \

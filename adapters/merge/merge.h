@@ -61,7 +61,7 @@ typedef struct co_merge_options {
     const char *const *property_rules; /* each as SUBJECT=RULE (store/schema/property_rules.h) */
     size_t property_rule_count;
     bool sums_assignments; /* the rule `sum` adds all changes, also those that are not known to be increments */
-    bool matches_by_id;    /* commits that gc has forgotten have replaced no table without a key */
+    bool matches_by_id;    /* a new row is no version of a removed one, unless that is certain */
     bool delete_source;
     pf_id pushed;     /* nil, or the checked commit of a push, which must be the source's head (exchange.h) */
     bool pushes_sync; /* that commit stands for a sync or an overwrite, perhaps among others */

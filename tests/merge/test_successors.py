@@ -221,28 +221,33 @@ class GeneratedKeys(ProgramTest):
             self.assertEqual(self.values(into), expected, source)
         self.clean()
 
-    def test_a_deletion_is_kept(self) -> None:
+    def check_conflict(self, edit: str, edited: list[int], apart: list[int] | None) -> None:
         self.overwrite("loader", 1, 5, 7)
-        self.done("query", "G", "MATCH (n:L {v: 5}) DELETE n", "--branch", "editor")
-        self.check([1, 7])
+        self.done("query", "G", edit, "--branch", "editor")
+        for source, target, rule in ("loader", "editor", "ours"), ("editor", "loader", "theirs"):
+            refusal = self.run_program("merge", "G", source, "--into", target)
+            self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 1))
+            self.done("branch", "create", "G", rule, "--from", target)
+            self.done("merge", "G", source, "--into", rule, "--on-conflict", rule)
+            self.assertEqual(self.values(rule), edited)
+        if apart:
+            self.check(apart, "--allow", "replacement-doubtful")
 
-    def test_an_update_is_kept(self) -> None:
-        self.overwrite("loader", 1, 5, 7)
-        self.done("query", "G", "MATCH (n:L {v: 5}) SET n.v = 6", "--branch", "editor")
-        self.check([1, 6, 7])
+    def test_a_deletion_is_not_undone(self) -> None:
+        self.check_conflict("MATCH (n:L {v: 5}) DELETE n", [1, 7], [1, 5, 7])
 
-    def test_two_overwrites_with_different_nodes_conflict(self) -> None:
-        self.overwrite("loader", 2, 5)
-        self.overwrite("editor", 3, 5)
-        refusal = self.run_program("merge", "G", "loader", "--into", "editor", "--pair", "L.v")
-        self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 1))
-        for rule, expected in ("theirs", [2, 5]), ("ours", [3, 5]):
-            self.done("branch", "create", "G", rule, "--from", "editor")
-            self.done("merge", "G", "loader", "--into", rule, "--pair", "L.v", "--on-conflict", rule)
-            self.assertEqual(self.values(rule), expected)
-        self.check([2, 3, 5, 5], "--keep-apart")
+    def test_an_update_is_not_doubled(self) -> None:
+        self.check_conflict("MATCH (n:L {v: 5}) SET n.v = 6", [1, 6, 7], None)
 
-    def test_unless_a_unique_value_identifies_them(self) -> None:
+    def test_a_sync_makes_no_copies(self) -> None:
+        for branch, rows in ("main", "1,1\n3,3\n"), ("a", "1,1\n4,3\n"), ("b", "1,1\n"):
+            if branch != "main":
+                self.done("branch", "create", "G", branch)
+            self.load(":L=" + self.write("L.csv", "_id,v\n" + rows), "--mode", "sync", "--branch", branch)
+        self.done("merge", "G", "a", "--into", "b")
+        self.assertEqual(self.values("b"), [1, 3])
+
+    def test_a_unique_value_identifies_the_nodes_of_two_overwrites(self) -> None:
         for branch, value in ("loader", 2), ("editor", 3):
             self.done("query", "G", "CREATE CONSTRAINT FOR (n:L) REQUIRE n.v IS UNIQUE", "--branch", branch)
             self.overwrite(branch, value, 5)
@@ -250,10 +255,10 @@ class GeneratedKeys(ProgramTest):
 
     def test_the_copies_of_both_sides_are_look_alikes(self) -> None:
         self.overwrite("loader", 1, 5)
-        self.overwrite("editor", 1)
+        self.overwrite("editor", 1, 5, 7)
         self.refused(3, "merge", "G", "loader", "--into", "editor")
-        self.check([1], "--pair", "L.v")
-        self.check([1, 1], "--keep-apart")
+        self.check([1, 5, 7], "--pair", "L.v")
+        self.check([1, 1, 5, 5, 7], "--keep-apart")
 
 
 class SharedHashes(ProgramTest):

@@ -5,10 +5,11 @@
 #define ADAPTERS_MERGE_BASE_MERGE_HISTORY_H
 
 #include "adapters/merge/base/merge_job.h"
+#include "store/state/replacements.h"
 
-/* May the source, or else the target, have replaced the table by an overwrite or a sync? After gc, that may be uncertain. */
-sluice_status mrg_may_have_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_may, bool *ret_is_certain,
-                                    sluice_error *err);
+/* Has the source, or else the target, replaced the table? After gc, that may be uncertain. */
+sluice_status mrg_find_replacement(mrg_job *job, bool source, uint64_t table, st_replacement *ret_how,
+                                   sluice_error *err);
 /* Have both sides replaced it? False for a type with a key. */
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
 /* Fills an empty buffer with the list of what the source's commits have replaced (store/state/replacements.h). */

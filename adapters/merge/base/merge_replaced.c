@@ -13,7 +13,8 @@
  * A merge may have if it adds rows to the table, and has no list, or one that allows that. With the option `matches_by_id`,
  * nothing is possible that is not certain.
  *
- * One side must be certain, and the other at least possible. Logs are read only for a table to which both sides may have
+ * One side must be certain, and the other at least possible. For nodes, two possible sides suffice if both may have removed
+ * one row. Logs are read only for a table to which both sides may have
  * added rows, and the target's only if the source's gives evidence.
  *
  * The source of an undo counts as a revert. It has replaced what the undone commit has, and possibly anything else: it may
@@ -347,14 +348,17 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     return status;
 }
 
-sluice_status mrg_may_have_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_may, bool *ret_is_certain,
-                                    sluice_error *err)
+sluice_status mrg_find_replacement(mrg_job *job, bool source, uint64_t table, st_replacement *ret_how,
+                                   sluice_error *err)
 {
     search s = {.job = job, .table = table, .judge = judge_replacing};
     PF_TRY(search_side(&s, source, err));
     const bool is_taken_back = job->options->undo && source; /* its rows come back under their own ids */
-    *ret_is_certain = s.found == CERTAIN;
-    *ret_may = s.found == CERTAIN || (s.found == POSSIBLE && !is_taken_back);
+    *ret_how = ST_NOT_REPLACED;
+    if (s.found == POSSIBLE && !is_taken_back)
+        *ret_how = ST_MAYBE_REPLACED;
+    if (s.found == CERTAIN)
+        *ret_how = s.synced ? ST_SYNCED : ST_OVERWRITTEN;
     return SLUICE_OK;
 }
 
@@ -444,6 +448,22 @@ static sluice_status may_have_added(const mrg_job *job, st_snapshot *side, uint6
     return SLUICE_OK;
 }
 
+static sluice_status may_share_removal(const mrg_job *job, uint64_t table, bool *ret_may, sluice_error *err)
+{
+    st_snapshot *base = mrg_rows(&job->bases[0]);
+    st_diff_rows ours = {0}, theirs = {0};
+    sluice_status status;
+    PF_GOTO(status, done, st_diff_candidates(base, mrg_target(job), table, &ours, err));
+    PF_GOTO(status, done, st_diff_candidates(base, mrg_rows(&job->source), table, &theirs, err));
+    const uint64_t count = st_row_set_count(ours.from);
+    status = st_row_set_remove_set(ours.from, theirs.from, err);
+    *ret_may = st_row_set_count(ours.from) < count;
+done:
+    st_diff_rows_free(&ours);
+    st_diff_rows_free(&theirs);
+    return status;
+}
+
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err)
 {
     search theirs = {.job = job, .table = type->table, .judge = judge_replacing}, ours = theirs;
@@ -459,5 +479,7 @@ sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret
     if (theirs.found != NONE)
         PF_TRY(search_side(&ours, false, err));
     *ret_both = ours.found != NONE && (ours.found == CERTAIN || theirs.found == CERTAIN);
+    if (ours.found == POSSIBLE && theirs.found == POSSIBLE && !type->edge && !job->options->undo)
+        return may_share_removal(job, type->table, ret_both, err);
     return SLUICE_OK;
 }

@@ -89,10 +89,10 @@ sluice_status mrg_find_ours(mrg_job *job, mrg_table *table, sluice_error *err);
 /* For places of the target: if all are stored rows of the base too, replaces both by the base's, as mrg_target_row does. */
 sluice_status mrg_prefer_base(const mrg_job *job, st_table_reader **reader, st_row_set **places, sluice_error *err);
 
-/* For a conflict that assumes a replacement which gc has left uncertain. */
+/* For a conflict that assumes a replacement which is uncertain. */
 #define MRG_DOUBT_REMEDY                                                                                               \
-    "if statements added the new rows, --allow replacement-doubtful keeps them as other rows; if a sync or an "        \
-    "overwrite did, --on-conflict ours or theirs keeps one version"
+    "if the new rows are other rows, --allow replacement-doubtful keeps them; if they are versions that a sync or an " \
+    "overwrite made, --on-conflict ours or theirs keeps one version"
 
 /* merge_values.c: takes the place of mrg_merge_table, after mrg_find_theirs of the first base. */
 sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *err);

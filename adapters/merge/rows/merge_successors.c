@@ -12,12 +12,10 @@
  * | another row                                                     | one conflict                                |
  * | nothing                                                         | merge_decide.c decides                      |
  *
- * If gc has left it uncertain whether a load or statements have done this, an equal row is a conflict too. If that holds for
- * both sides, all nodes of a type are one group, as they are when both have certainly replaced it.
+ * If gc has left it uncertain whether a load or statements have done this, an equal row is a conflict too.
  *
- * Nodes with a generated key are matched too, since an overwrite gives them new keys. But a new node that the editor has too,
- * by its key or its values, is left to the search for twins. If both sides have replaced such nodes and nothing identifies
- * them, the others are one group.
+ * An overwrite also gives new keys to nodes with a generated key. Their input may have stated those keys, and their table may
+ * hold other labels, so an equal node is always such a conflict. One that the editor has added too is left to the search for twins.
  *
  * The conflict covers the loader's changes in the group. If the editor deleted the row, it also covers the editor's new
  * rows there, since one of them may be a successor too. A change counts only if it is one against every merge base.
@@ -31,7 +29,6 @@
 #include "adapters/merge/rows/merge_links.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "platform/check.h"
-#include "store/schema/rules.h"
 
 #define KINDS     3                      /* of st_difference */
 #define FOCUS_MAX (16 * mrg_many_rows()) /* rows that the editor has inserted */
@@ -64,8 +61,7 @@ typedef struct side {
 typedef enum grouping {
     BY_ENDPOINTS,
     BY_START, /* merge_links.c decides all edges from one node together */
-    BY_VALUES,
-    AS_ONE
+    BY_VALUES
 } grouping;
 
 typedef struct matching matching;
@@ -75,7 +71,7 @@ struct matching {
     mrg_job *job;
     mrg_table *table;
     bool source_loads;
-    bool is_certain; /* that the loader has replaced the table */
+    bool is_certain; /* that an equal new row of the loader is a copy */
     grouping grouping;
     side loader, editor;
     bool is_focused;     /* on the groups in which the editor has inserted rows */
@@ -201,25 +197,23 @@ static sluice_status begin_matching(mrg_job *job, mrg_table *table, bool source_
                                     bool *ret_found, sluice_error *err)
 {
     st_snapshot *const sides[] = {mrg_target(job), mrg_rows(&job->source)};
-    const uint64_t id = table->type->table;
-    bool editor_may = false, editor_is_certain = false;
+    st_replacement how;
     *ret_all = (matching){.job = job,
                           .table = table,
                           .source_loads = source_loads,
                           .grouping = table->type->edge ? BY_ENDPOINTS : BY_VALUES,
                           .loader.snapshot = sides[source_loads],
                           .editor.snapshot = sides[!source_loads]};
-    PF_TRY(mrg_may_have_replaced(job, source_loads, id, ret_found, &ret_all->is_certain, err));
+    PF_TRY(mrg_find_replacement(job, source_loads, table->type->table, &how, err));
+    if (mrg_is_keyless(table->type))
+        *ret_found = how != ST_NOT_REPLACED;
+    else
+        *ret_found = how == ST_OVERWRITTEN && !job->options->matches_by_id && !job->options->undo;
     if (!*ret_found)
         return SLUICE_OK;
+    ret_all->is_certain = how != ST_MAYBE_REPLACED && mrg_is_keyless(table->type);
     PF_TRY(find_changes(ret_all, &ret_all->loader, err));
-    PF_TRY(find_changes(ret_all, &ret_all->editor, err));
-    if (!table->type->edge && mrg_is_keyless(table->type) && !ret_all->is_certain &&
-        st_row_set_count(ret_all->editor.ids[ST_INSERTED]) > 0)
-        PF_TRY(mrg_may_have_replaced(job, !source_loads, id, &editor_may, &editor_is_certain, err));
-    if (editor_may)
-        ret_all->grouping = AS_ONE;
-    return SLUICE_OK;
+    return find_changes(ret_all, &ret_all->editor, err);
 }
 
 static void free_matching(matching *all)
@@ -257,11 +251,10 @@ static int compare_rows(const void *a, const void *b)
 
 static void pair_equal_rows(const matching *all, changed_row *first, const changed_row *end)
 {
-    const bool may_keep_edits = all->is_certain && all->grouping != AS_ONE;
     for (changed_row *old = first, *row = first; row < end; row++) {
         if (old->values != row->values)
             old = row;
-        if (row->role != ADDED || old->role >= ADDED || (old->role != REMOVED && !may_keep_edits))
+        if (row->role != ADDED || old->role >= ADDED || (old->role != REMOVED && !all->is_certain))
             continue;
         old->is_paired = row->is_paired = true;
         old->keeps_edit = row->keeps_edit = old->role != REMOVED;
@@ -332,7 +325,7 @@ static sluice_status visit_groups(matching *all, group_fn *each, sluice_error *e
     const uint64_t rows = st_row_set_count(all->loader.ids[ST_DELETED]) +
                           st_row_set_count(all->loader.ids[ST_INSERTED]) +
                           st_row_set_count(all->editor.ids[ST_INSERTED]);
-    all->parts = all->grouping == AS_ONE || all->is_focused ? 1 : mrg_count_passes(2 * rows * sizeof(changed_row));
+    all->parts = all->is_focused ? 1 : mrg_count_passes(2 * rows * sizeof(changed_row));
     for (; all->part < all->parts; all->part++)
         PF_TRY(visit_part(all, each, err));
     return SLUICE_OK;
@@ -409,18 +402,18 @@ static sluice_status report(const matching *all, const changed_row *row, sluice_
     mrg_job *job = all->job;
     st_table_reader *base = NULL;
     const char *text = texts[all->is_certain][all->source_loads];
-    if (all->is_certain && !all->table->ends) {
-        PF_ASSERT(all->grouping == AS_ONE); /* otherwise the nodes of a group are equal, so they pair up */
-        text = "both branches replaced these nodes, which have no unique value, with different ones";
-    }
+    PF_ASSERT(all->table->ends || !all->is_certain); /* the nodes of a group are equal, so they pair up */
+    if (!mrg_is_keyless(all->table->type))
+        text = all->source_loads ? "changed or deleted here; the other branch has overwritten it with an equal node"
+                                 : "overwritten here with an equal node; changed or deleted in the other branch";
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), all->table->type->table, &base, err));
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, base, row->place, NULL, &st_snapshot_view(job->write->base)->head,
                         &job->result->source_head, text, err));
-    if (all->is_certain && all->table->ends)
+    if (all->is_certain)
         mrg_advise_last(
             job, "--on-conflict ours or theirs keeps one branch's version of the replaced edges between those nodes",
             NULL);
-    if (!all->is_certain)
+    else
         mrg_advise_last(job, MRG_DOUBT_REMEDY, MRG_DOUBT_REMEDY);
     return SLUICE_OK;
 }
@@ -429,7 +422,7 @@ static sluice_status decide_group(matching *all, changed_row *first, const chang
 {
     const co_merge_rule rule = all->job->options->rule;
     dispute found = find_dispute(all, first, end);
-    if (!mrg_is_keyless(all->table->type) && all->grouping == BY_VALUES && end[-1].role == INSERTED)
+    if (!mrg_is_keyless(all->table->type) && end[-1].role == INSERTED)
         return SLUICE_OK;
     if (found.edited && all->table->settled && st_row_set_contains(all->table->settled, found.edited->id))
         found.edited = NULL; /* it was decided with the other side as the loader */
@@ -442,62 +435,31 @@ static sluice_status decide_group(matching *all, changed_row *first, const chang
     return found.edited && rule == CO_MERGE_FAIL ? report(all, found.edited, err) : SLUICE_OK;
 }
 
-/* The ids of the side's new rows whose key the other side has added too. The caller frees them, also on failure. */
-static sluice_status find_twins(const matching *all, const side *own, const side *other, st_row_set **ret_ids,
-                                sluice_error *err)
+/* Removes from the loader's new rows those whose key the editor has added too. */
+static sluice_status drop_twins(matching *all, sluice_error *err)
 {
     const uint64_t table = all->table->type->table;
-    st_table_reader *ours = NULL, *theirs = NULL;
-    st_row_set *our_places = NULL, *their_places = NULL, *twins = NULL;
+    st_table_reader *loader = NULL, *editor = NULL;
+    st_row_set *added = NULL, *inserted = NULL, *twins = NULL, *ids = NULL;
     sluice_status status;
-    PF_TRY(st_table_reader_get(own->snapshot, table, &ours, err));
-    PF_TRY(st_table_reader_get(other->snapshot, table, &theirs, err));
-    PF_TRY(st_row_set_new(ret_ids, err));
-    PF_GOTO(status, done, st_row_set_new(&our_places, err));
-    PF_GOTO(status, done, st_row_set_new(&their_places, err));
+    PF_TRY(st_table_reader_get(all->loader.snapshot, table, &loader, err));
+    PF_TRY(st_table_reader_get(all->editor.snapshot, table, &editor, err));
+    PF_GOTO(status, done, st_row_set_new(&added, err));
+    PF_GOTO(status, done, st_row_set_new(&inserted, err));
     PF_GOTO(status, done, st_row_set_new(&twins, err));
-    PF_GOTO(status, done, ad_row_places(ours, 0, own->ids[ST_INSERTED], our_places, err));
-    PF_GOTO(status, done, ad_row_places(theirs, 0, other->ids[ST_INSERTED], their_places, err));
+    PF_GOTO(status, done, st_row_set_new(&ids, err));
+    PF_GOTO(status, done, ad_row_places(loader, 0, all->loader.ids[ST_INSERTED], added, err));
+    PF_GOTO(status, done, ad_row_places(editor, 0, all->editor.ids[ST_INSERTED], inserted, err));
     PF_GOTO(status, done,
-            mrg_semi_join(all->job, (st_join_side){ours, our_places, ST_RUN_KEY, 0},
-                          (st_join_side){theirs, their_places, ST_RUN_KEY, 0}, twins, err));
-    status = ad_row_ids(ours, twins, *ret_ids, err);
+            mrg_semi_join(all->job, (st_join_side){loader, added, ST_RUN_KEY, 0},
+                          (st_join_side){editor, inserted, ST_RUN_KEY, 0}, twins, err));
+    PF_GOTO(status, done, ad_row_ids(loader, twins, ids, err));
+    status = st_row_set_remove_set(all->loader.ids[ST_INSERTED], ids, err);
 done:
-    st_row_set_free(our_places);
-    st_row_set_free(their_places);
+    st_row_set_free(added);
+    st_row_set_free(inserted);
     st_row_set_free(twins);
-    return status;
-}
-
-static bool has_unique_rule(const st_schema *schema, const st_type_def *type)
-{
-    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
-        if (st_rule_is_constraint(rule) && st_rule_extent(rule, type) != ST_NO_ROWS)
-            return true;
-    return false;
-}
-
-/* For a generated key: omits the twins from the new rows of both sides, and chooses the grouping. */
-static sluice_status prepare_generated(matching *all, sluice_error *err)
-{
-    const bool accepts_both = all->job->options->keeps_apart || !all->job->options->refuses_similar;
-    st_row_set *of_loader = NULL, *of_editor = NULL;
-    bool editor_may = false, editor_has = false;
-    sluice_status status;
-    PF_GOTO(status, done, find_twins(all, &all->loader, &all->editor, &of_loader, err));
-    PF_GOTO(status, done, find_twins(all, &all->editor, &all->loader, &of_editor, err));
-    PF_GOTO(status, done, st_row_set_remove_set(all->loader.ids[ST_INSERTED], of_loader, err));
-    PF_GOTO(status, done, st_row_set_remove_set(all->editor.ids[ST_INSERTED], of_editor, err));
-    if (!all->is_certain || accepts_both || st_row_set_count(all->editor.ids[ST_INSERTED]) == 0 ||
-        has_unique_rule(mrg_schema(all->job), all->table->type))
-        goto done;
-    status =
-        mrg_may_have_replaced(all->job, !all->source_loads, all->table->type->table, &editor_may, &editor_has, err);
-    if (editor_has)
-        all->grouping = AS_ONE;
-done:
-    st_row_set_free(of_loader);
-    st_row_set_free(of_editor);
+    st_row_set_free(ids);
     return status;
 }
 
@@ -507,11 +469,11 @@ static sluice_status decide(matching *all, sluice_error *err)
     const bool chooses_loader = all->job->options->rule == (all->source_loads ? CO_MERGE_THEIRS : CO_MERGE_OURS);
     if (!intersects(edited[ST_UPDATED], loaded[ST_DELETED]) && !intersects(edited[ST_DELETED], loaded[ST_DELETED]))
         return SLUICE_OK;
-    if (!mrg_is_keyless(all->table->type))
-        PF_TRY(prepare_generated(all, err));
     /* The loader's edges name its own copies of nodes. Choosing the loader must keep those, or nothing would merge. */
     if (all->grouping == BY_VALUES && chooses_loader)
         return SLUICE_OK;
+    if (!mrg_is_keyless(all->table->type))
+        PF_TRY(drop_twins(all, err));
     if (!all->table->source)
         PF_TRY(mrg_open_table(all->job, all->table, err));
     return visit_groups(all, decide_group, err);

@@ -45,7 +45,7 @@ typedef struct grouping {
     uint64_t part, parts;
     bool by_row;     /* a group is the equal rows of a node type */
     bool sums;       /* a property has the rule `sum` */
-    bool is_assumed; /* gc has left it uncertain that one side has replaced the table */
+    bool is_assumed; /* gc has left it uncertain that a side has replaced the table */
     bool overlaps;   /* by_row: both sides have changed one */
     pf_buffer text;
 } grouping;
@@ -216,7 +216,7 @@ static sluice_status report(const grouping *all, const group *of, sluice_error *
                        : all->table->ends ? "both branches replaced the type, with different edges between these nodes"
                                           : "both branches replaced the type, with different rows";
     if (all->is_assumed)
-        text = "one branch replaced the type, and perhaps the other, whose history has expired, with different rows";
+        text = "the branches have different rows, and the expired history may hide that both replaced the type";
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, of->reader, of->place, NULL,
                         &st_snapshot_view(job->write->base)->head, &job->result->source_head, text, err));
     if (all->is_assumed && !job->options->undo)
@@ -347,9 +347,9 @@ sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *e
         PF_TRY(mrg_open_table(job, table, err));
     PF_TRY(st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &table->ours, err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
-        bool may = false, is_certain = false;
-        PF_TRY(mrg_may_have_replaced(job, side == MRG_SOURCE, table->type->table, &may, &is_certain, err));
-        all.is_assumed |= may && !is_certain;
+        st_replacement how;
+        PF_TRY(mrg_find_replacement(job, side == MRG_SOURCE, table->type->table, &how, err));
+        all.is_assumed |= how == ST_MAYBE_REPLACED;
     }
     if (!table->ends)
         PF_TRY(mrg_both_synced(job, table->type->table, &all.by_row, err));
