@@ -81,11 +81,13 @@ st_replacement st_replacements_get(st_replacements list, size_t position, uint64
     return (st_replacement)entry[1];
 }
 
-st_replacement st_replacements_find(st_replacements list, uint64_t table)
+st_replacement st_replacements_find(st_replacements list, uint64_t table, bool ignores_syncs)
 {
     st_replacement found = ST_NOT_REPLACED, how;
     uint64_t listed = 0;
     for (size_t i = 0; (how = st_replacements_get(list, i, &listed)) != ST_NOT_REPLACED; i++) {
+        if (how == ST_SYNCED && ignores_syncs)
+            continue;
         if (listed == table && how != ST_MAYBE_REPLACED)
             return how;
         if (listed == table || listed == ST_ANY_TABLE)

@@ -239,6 +239,17 @@ class GeneratedKeys(ProgramTest):
     def test_an_update_is_not_doubled(self) -> None:
         self.check_conflict("MATCH (n:L {v: 5}) SET n.v = 6", [1, 6, 7], None)
 
+    def test_neither_a_later_sync_nor_gc_hides_the_overwrite(self) -> None:
+        self.overwrite("loader", 1, 5, 7)
+        self.done("query", "G", "MATCH (n:L {v: 5}) DELETE n", "--branch", "editor")
+        rows = self.done("scan", "G", "type:L", "--columns", "_id,v", "--branch", "loader", "--format", "csv")
+        self.load(":L=" + self.write("L.csv", rows.out + "99,8\n"), "--mode", "sync", "--branch", "loader")
+        for words in ("merge", "G", "loader", "--delete-source"), ("gc", "G", "--keep", "1"):
+            self.done(*words)
+            self.assertIn("conflict divergent-replace", self.run_program("merge", "G", "editor").out)
+        self.done("merge", "G", "editor", "--on-conflict", "theirs")
+        self.assertEqual(self.values("main"), [1, 7, 8])
+
     def test_a_sync_makes_no_copies(self) -> None:
         for branch, rows in ("main", "1,1\n3,3\n"), ("a", "1,1\n4,3\n"), ("b", "1,1\n"):
             if branch != "main":

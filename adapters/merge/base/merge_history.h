@@ -7,8 +7,9 @@
 #include "adapters/merge/base/merge_job.h"
 #include "store/state/replacements.h"
 
-/* Has the source, or else the target, replaced the table? After gc, that may be uncertain. */
-sluice_status mrg_find_replacement(mrg_job *job, bool source, uint64_t table, st_replacement *ret_how,
+/* Has the source, or else the target, replaced the table? After gc, that may be uncertain. A sync keeps generated keys,
+ * so it counts only for a type without a key. */
+sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def *type, st_replacement *ret_how,
                                    sluice_error *err);
 /* Have both sides replaced it? False for a type with a key. */
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);

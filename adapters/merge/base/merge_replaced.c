@@ -13,9 +13,9 @@
  * A merge may have if it adds rows to the table, and has no list, or one that allows that. With the option `matches_by_id`,
  * nothing is possible that is not certain.
  *
- * One side must be certain, and the other at least possible. For nodes, two possible sides suffice if both may have removed
- * one row. Logs are read only for a table to which both sides may have
- * added rows, and the target's only if the source's gives evidence.
+ * One side must be certain, and the other at least possible. For nodes, two possible sides suffice if both may have removed or
+ * changed the same row. Logs are read only for a table to which both sides may have added rows, and the target's only if the
+ * source's gives evidence.
  *
  * The source of an undo counts as a revert. It has replaced what the undone commit has, and possibly anything else: it may
  * bring back rows that a later sync has loaded again.
@@ -45,14 +45,15 @@ typedef struct search {
     mrg_commits *parents;
     mrg_commit_fn *each;
     void *context;
-    pf_buffer *replaced;             /* the text of a list */
-    pf_number_map certain, possible; /* its tables */
-    PF_ARRAY(uint64_t) removed;      /* the incarnations that have no log */
-    pf_number_map listed;            /* those for which a merge has a list */
+    pf_buffer *replaced;                                /* the text of a list */
+    pf_number_map overwritten, synced_tables, possible; /* its tables */
+    PF_ARRAY(uint64_t) removed;                         /* the incarnations that have no log */
+    pf_number_map listed;                               /* those for which a merge has a list */
     evidence found;
-    bool was_empty;          /* at a base */
-    bool synced, reverted;   /* the kind of the commit that is certain */
-    bool applied;            /* a schema */
+    bool was_empty;        /* at a base */
+    bool synced, reverted; /* the kind of the commit that is certain */
+    bool applied;          /* a schema */
+    bool ignores_syncs;
     bool has_doubtful_merge; /* that may have brought a replacement of the table */
     bool has_gaps;           /* gc has dropped the records of some commits */
 } search;
@@ -108,9 +109,10 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
                                 st_changes *changes, sluice_error *err)
 {
     const bool loads = strcmp(commit->kind, "load") == 0;
-    if (!adds_rows(commit, s->table))
+    const bool syncs = strcmp(commit->kind, "sync") == 0;
+    if (!adds_rows(commit, s->table) || (syncs && s->ignores_syncs))
         return SLUICE_OK;
-    s->synced = strcmp(commit->kind, "sync") == 0;
+    s->synced = syncs;
     if (s->synced || (loads && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
@@ -141,7 +143,7 @@ static sluice_status judge_replacing(search *s, const st_record *record, const s
 {
     st_replacements list;
     PF_TRY(read_list(s, record, commit, &list, err));
-    const st_replacement how = list.text ? st_replacements_find(list, s->table) : ST_MAYBE_REPLACED;
+    const st_replacement how = list.text ? st_replacements_find(list, s->table, s->ignores_syncs) : ST_MAYBE_REPLACED;
     const bool is_doubtful = commit->merged_count > 0 && how != ST_NOT_REPLACED && adds_rows(commit, s->table);
     s->has_doubtful_merge |= is_doubtful;
     if (!list.is_unseen || how == ST_NOT_REPLACED || (how == ST_MAYBE_REPLACED && !is_doubtful)) {
@@ -165,10 +167,12 @@ static bool is_empty_at_a_base(const mrg_job *job, uint64_t table)
     return false;
 }
 
-/* Lists a table as possibly replaced at most once, and as certainly replaced only by the first such commit found. */
+/* Lists each kind of replacement of a table once. */
 static sluice_status list_table(search *s, uint64_t table, st_replacement how, sluice_error *err)
 {
-    pf_number_map *known = how == ST_MAYBE_REPLACED ? &s->possible : &s->certain;
+    pf_number_map *known = &s->possible;
+    if (how != ST_MAYBE_REPLACED)
+        known = how == ST_SYNCED ? &s->synced_tables : &s->overwritten;
     if (pf_number_map_find(known, table) != PF_NO_POSITION)
         return SLUICE_OK;
     PF_TRY(pf_number_map_add(known, table, 0, err));
@@ -178,7 +182,7 @@ static sluice_status list_table(search *s, uint64_t table, st_replacement how, s
 static bool is_worth_listing(const search *s, uint64_t table)
 {
     const st_type_def *type = st_schema_find_table(st_snapshot_view(s->job->source.snapshot)->schema, table);
-    return type && mrg_may_have_twins(type) && pf_number_map_find(&s->certain, table) == PF_NO_POSITION;
+    return type && mrg_may_have_twins(type) && pf_number_map_find(&s->overwritten, table) == PF_NO_POSITION;
 }
 
 static sluice_status collect_replaced(search *s, const st_record *record, const st_commit *commit, uint32_t index,
@@ -348,10 +352,10 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     return status;
 }
 
-sluice_status mrg_find_replacement(mrg_job *job, bool source, uint64_t table, st_replacement *ret_how,
+sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def *type, st_replacement *ret_how,
                                    sluice_error *err)
 {
-    search s = {.job = job, .table = table, .judge = judge_replacing};
+    search s = {.job = job, .table = type->table, .judge = judge_replacing, .ignores_syncs = !mrg_is_keyless(type)};
     PF_TRY(search_side(&s, source, err));
     const bool is_taken_back = job->options->undo && source; /* its rows come back under their own ids */
     *ret_how = ST_NOT_REPLACED;
@@ -373,7 +377,8 @@ sluice_status mrg_list_replaced(mrg_job *job, const st_history *target, pf_buffe
     sluice_status status = may_matter ? search_history(&s, &job->source_history, target, err) : SLUICE_OK;
     if (status == SLUICE_OK && s.found != NONE)
         status = list_table(&s, ST_ANY_TABLE, ST_MAYBE_REPLACED, err);
-    pf_number_map_free(&s.certain);
+    pf_number_map_free(&s.overwritten);
+    pf_number_map_free(&s.synced_tables);
     pf_number_map_free(&s.possible);
     return status;
 }

@@ -71,7 +71,8 @@ struct matching {
     mrg_job *job;
     mrg_table *table;
     bool source_loads;
-    bool is_certain; /* that an equal new row of the loader is a copy */
+    bool is_certain;  /* that an equal new row of the loader is a copy */
+    bool has_expired; /* so the load itself is uncertain */
     grouping grouping;
     side loader, editor;
     bool is_focused;     /* on the groups in which the editor has inserted rows */
@@ -204,13 +205,14 @@ static sluice_status begin_matching(mrg_job *job, mrg_table *table, bool source_
                           .grouping = table->type->edge ? BY_ENDPOINTS : BY_VALUES,
                           .loader.snapshot = sides[source_loads],
                           .editor.snapshot = sides[!source_loads]};
-    PF_TRY(mrg_find_replacement(job, source_loads, table->type->table, &how, err));
+    PF_TRY(mrg_find_replacement(job, source_loads, table->type, &how, err));
     if (mrg_is_keyless(table->type))
         *ret_found = how != ST_NOT_REPLACED;
     else
-        *ret_found = how == ST_OVERWRITTEN && !job->options->matches_by_id && !job->options->undo;
+        *ret_found = how != ST_NOT_REPLACED && !job->options->matches_by_id && !job->options->undo;
     if (!*ret_found)
         return SLUICE_OK;
+    ret_all->has_expired = how == ST_MAYBE_REPLACED;
     ret_all->is_certain = how != ST_MAYBE_REPLACED && mrg_is_keyless(table->type);
     PF_TRY(find_changes(ret_all, &ret_all->loader, err));
     return find_changes(ret_all, &ret_all->editor, err);
@@ -403,7 +405,7 @@ static sluice_status report(const matching *all, const changed_row *row, sluice_
     st_table_reader *base = NULL;
     const char *text = texts[all->is_certain][all->source_loads];
     PF_ASSERT(all->table->ends || !all->is_certain); /* the nodes of a group are equal, so they pair up */
-    if (!mrg_is_keyless(all->table->type))
+    if (!all->is_certain && !all->has_expired)
         text = all->source_loads ? "changed or deleted here; the other branch has overwritten it with an equal node"
                                  : "overwritten here with an equal node; changed or deleted in the other branch";
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), all->table->type->table, &base, err));

@@ -348,7 +348,7 @@ sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *e
     PF_TRY(st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &table->ours, err));
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++) {
         st_replacement how;
-        PF_TRY(mrg_find_replacement(job, side == MRG_SOURCE, table->type->table, &how, err));
+        PF_TRY(mrg_find_replacement(job, side == MRG_SOURCE, table->type, &how, err));
         all.is_assumed |= how == ST_MAYBE_REPLACED;
     }
     if (!table->ends)
