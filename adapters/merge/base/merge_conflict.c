@@ -335,8 +335,7 @@ static const char *remedy(const co_conflict *conflict)
                "or theirs; ours-value and theirs-value keep the row's other changes";
     case CO_CONFLICT_REPLACED:
         return "repeat the source's load on the target, with a file that has the changes of both; --on-conflict ours "
-               "or "
-               "theirs discards the other branch's changes to the whole node type, or to the edges between those "
+               "or theirs discards the other branch's changes to the whole node type, or to the edges between those "
                "nodes, also outside --where";
     case CO_CONFLICT_ALIKE:
         return MRG_ALIKE_REMEDY;
