@@ -32,7 +32,7 @@ sluice_status st_replacements_read(st_graph *graph, const st_record *record, con
 bool st_replacements_are_valid(st_replacements list);
 /* The entry at this position, or ST_NOT_REPLACED after the last one. */
 st_replacement st_replacements_get(st_replacements list, size_t position, uint64_t *ret_table);
-/* The table's first certain entry, or else ST_MAYBE_REPLACED if an entry allows that. */
+/* The table's first certain entry, other than an ignored sync; or else ST_MAYBE_REPLACED if an entry allows that. */
 st_replacement st_replacements_find(st_replacements list, uint64_t table, bool ignores_syncs);
 
 /* Adds an entry to `text`, which starts as an LF. */
