@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h> /* on Windows, it declares realpath */
 
 sluice_status pf_real_path(const char *path, char **ret_path, sluice_error *err)
 {
