@@ -14,8 +14,8 @@
  * nothing is possible that is not certain.
  *
  * One side must be certain, and the other at least possible. For nodes, two possible sides suffice if both may have removed or
- * changed the same row. For that, logs are read only for a table to which both sides may have added rows, and the target's only if the
- * source's gives evidence.
+ * changed the same row. For that, logs are read only for a table to which both sides may have added rows, and the target's
+ * only if the source's gives evidence.
  *
  * The same evidence shows whether one side has replaced a table. If its key is generated, a sync is none, since that keeps keys.
  *

@@ -91,8 +91,7 @@ sluice_status mrg_prefer_base(const mrg_job *job, st_table_reader **reader, st_r
 
 /* For a conflict that assumes a replacement which is uncertain. */
 #define MRG_DOUBT_REMEDY                                                                                               \
-    "if the new rows are other rows, --allow replacement-doubtful treats them so; if they are versions that a sync "   \
-    "or an "                                                                                                           \
+    "if the new rows are unrelated, pass --allow replacement-doubtful; if they are versions that a sync or an "        \
     "overwrite made, --on-conflict ours or theirs keeps one version"
 
 /* merge_values.c: takes the place of mrg_merge_table, after mrg_find_theirs of the first base. */

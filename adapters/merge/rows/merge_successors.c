@@ -206,10 +206,7 @@ static sluice_status begin_matching(mrg_job *job, mrg_table *table, bool source_
                           .loader.snapshot = sides[source_loads],
                           .editor.snapshot = sides[!source_loads]};
     PF_TRY(mrg_find_replacement(job, source_loads, table->type, &how, err));
-    if (mrg_is_keyless(table->type))
-        *ret_found = how != ST_NOT_REPLACED;
-    else
-        *ret_found = how != ST_NOT_REPLACED && !job->options->matches_by_id && !job->options->undo;
+    *ret_found = how != ST_NOT_REPLACED;
     if (!*ret_found)
         return SLUICE_OK;
     ret_all->has_expired = how == ST_MAYBE_REPLACED;
@@ -481,11 +478,17 @@ static sluice_status decide(matching *all, sluice_error *err)
     return visit_groups(all, decide_group, err);
 }
 
+static bool may_have_copies(const mrg_job *job, const st_type_def *type)
+{
+    if (mrg_is_keyless(type))
+        return true;
+    return !type->edge && st_has_generated_key(type) && !job->options->matches_by_id && !job->options->undo;
+}
+
 sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err)
 {
     st_diff_rows ours = {0};
-    const bool may_have_copies = table->type->edge ? mrg_is_keyless(table->type) : mrg_may_have_twins(table->type);
-    if (!may_have_copies || st_row_set_count(table->theirs.from) == 0)
+    if (!may_have_copies(job, table->type) || st_row_set_count(table->theirs.from) == 0)
         return SLUICE_OK;
     sluice_status status =
         st_diff_candidates(mrg_rows(&job->bases[0]), mrg_target(job), table->type->table, &ours, err);
