@@ -27,6 +27,8 @@ CASES = (
     ([10, 13], UPDATE, None, [13, 15], [13, 15]),
     ([10, 10, 13], DELETE, None, [10, 13], [10, 13]),
 )
+NAMED = {"nodes": {"N": {"properties": {"k": "string", "v": "int64"}}}}
+UNTRACED, DOUBT = "nothing shows whether one of them is its new version", ("--allow", "replacement-doubtful")
 
 
 def edges(weights: list[int]) -> dict:
@@ -152,6 +154,12 @@ class Successors(ProgramTest):
         self.graph.merge(deleter, allow="replacement-doubtful")
         self.assertEqual(self.graph.count("K"), 3)
 
+    def test_equal_edges_stay_apart_unless_both_sides_certainly_replaced_them(self) -> None:
+        syncer = self.fork()
+        self.graph.load(edges([10, 11, 20, 30]), mode="sync", branch=syncer)
+        self.overwrite_and_forget("K", "from,to,w\n0,1,10\n0,1,11\n0,2,20\n0,3,30\n")
+        self.check("main", syncer, "divergent-replace", [10, 11, 20, 30], [10, 11, 20, 30])
+
     def test_a_forgotten_branch_casts_no_doubt_on_a_type_that_it_has_not_filled(self) -> None:
         editor = self.fork()
         self.graph.query(DELETE, branch=editor)
@@ -270,6 +278,128 @@ class GeneratedKeys(ProgramTest):
         self.refused(3, "merge", "G", "loader", "--into", "editor")
         self.check([1, 5, 7], "--pair", "L.v")
         self.check([1, 1, 5, 5, 7], "--keep-apart")
+
+
+class Untraced(ProgramTest):
+    """A load has removed a row that the other branch changed or deleted, and has added rows that may be its new version."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.numbers = itertools.count()
+
+    def begin(self, schema: dict | None, *statements: str) -> None:
+        if schema:
+            self.init(schema)
+        else:
+            self.done("init", "G", "--open")
+        for statement in statements:
+            self.done("query", "G", statement)
+        for name in "loader", "editor":
+            self.done("branch", "create", "G", name)
+
+    def replace(self, branch: str, mode: str = "overwrite", **texts: str) -> None:
+        self.load(*(f"{name}={self.write(name + '.csv', text)}" for name, text in texts.items()),
+                  "--mode", mode, "--branch", branch)
+
+    def edit(self, statement: str) -> None:
+        self.done("query", "G", statement, "--branch", "editor")
+
+    def check(self, expected: list | str, *options: str, wins: str | None = None, pattern: str = "(x)") -> None:
+        """In both directions, the merge gives these values of `v`, or one conflict with this text."""
+        for source, target in ("loader", "editor"), ("editor", "loader"):
+            into = f"b{next(self.numbers)}"
+            rule = ("--on-conflict", "theirs" if wins == source else "ours") if wins else ()
+            self.done("branch", "create", "G", into, "--from", target)
+            merge = self.run_program("merge", "G", source, "--into", into, *options, *rule)
+            if isinstance(expected, str):
+                self.assertEqual((merge.code, merge.out.count("conflict divergent-replace")), (3, 1), merge.out)
+                self.assertIn(expected, merge.out)
+                continue
+            self.assertEqual(merge.code, 0, merge.out)
+            found = self.done("query", "G", f"MATCH {pattern} RETURN x.v AS v ORDER BY v", "--branch", into, "--json")
+            self.assertEqual([row["v"] for row in found.lines], expected, source)
+        self.clean()
+
+    def check_untraced(self, loaded: list, pattern: str = "(x)") -> None:
+        self.check(UNTRACED)
+        self.check(UNTRACED, wins="editor")
+        self.check(loaded, wins="loader", pattern=pattern)
+        self.check(loaded, *DOUBT, pattern=pattern)
+
+    def test_two_overwrites_of_a_label(self) -> None:
+        self.begin(None, "CREATE (:L {k: 'a', v: 1})")
+        self.replace("loader", L="k,v\na,2\n")
+        self.replace("editor", L="k,v\na,3\n")
+        for wins in None, "loader", "editor":
+            self.check(UNTRACED, wins=wins)
+        self.check(UNTRACED, "--pair", "L.k,v")
+        self.check([2, 3], *DOUBT)
+        self.check([3], "--pair", "L.k", wins="editor")
+
+    def test_an_overwrite_that_widens_integers(self) -> None:
+        self.begin(None, "CREATE (:L {v: 1}), (:L {v: 5})")
+        self.replace("loader", L="v\n1\n5\n0.5\n")
+        self.edit("MATCH (n {v: 5}) DELETE n")
+        self.check_untraced([0.5, 1, 5])
+
+    def test_a_sync_of_nodes_without_a_key(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 5})")
+        self.replace("loader", "sync", N="k,v\na,1\nb,6\nc,7\n")
+        self.edit("MATCH (n {v: 5}) DELETE n")
+        self.check_untraced([1, 6, 7])
+        self.check("replaced by a load", "--pair", "N.k")
+        self.check([1, 7], "--pair", "N.k", wins="editor")
+
+    def test_a_load_that_only_removes_rows_leaves_no_doubt(self) -> None:
+        self.begin(None, "CREATE (:L {v: 1}), (:L {v: 5})")
+        self.replace("loader", L="v\n1\n")
+        self.edit("MATCH (n {v: 5}) DELETE n")
+        self.check([1])
+
+    def test_unique_values_tell_new_nodes_from_successors(self) -> None:
+        self.begin({"nodes": {"N": NAMED["nodes"]["N"] | {"unique": [["k"]]}}},
+                   "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 5})")
+        self.edit("MATCH (n {v: 5}) DELETE n")
+        self.replace("loader", N="k,v\na,2\nc,7\n")
+        self.check([2, 7])
+        self.replace("loader", N="k,v\na,2\nb,6\nc,7\n")
+        self.check("replaced by a load")
+        self.check([2, 7], wins="editor")
+        self.check([2, 6, 7], wins="loader")
+
+    def test_an_overwrite_that_moves_a_node_to_another_table(self) -> None:
+        self.begin(None, "CREATE (:L {v: 1}), (:L:X {v: 5})")
+        self.replace("loader", **{":L": "v\n1\n5\n"})
+        self.edit("MATCH (n:X) DELETE n")
+        self.check_untraced([1, 5])
+
+    def test_an_edge_whose_endpoints_have_new_keys(self) -> None:
+        self.begin(None, "CREATE (a:L {k: 'a'})-[:K {v: 1}]->(:L {k: 'b'})")
+        self.replace("loader", L="_id,k\n1,a\n2,b\n", K="from,to,v\n1,2,1\n")
+        self.edit("MATCH ()-[r]->() DELETE r")
+        self.check_untraced([1], "()-[x]->()")
+
+    def test_parallel_relationships_with_generated_keys(self) -> None:
+        self.begin(None, "CREATE CONSTRAINT FOR (n:L) REQUIRE n.k IS UNIQUE",
+                   "CREATE (a:L {k: 'a'})-[:K {v: 1}]->(b:L {k: 'b'}), (a)-[:K {v: 5}]->(b)")
+        self.replace("loader", "sync", K="from,to,v\na,b,1\na,b,6\n")
+        self.edit("MATCH ()-[r {v: 5}]->() DELETE r")
+        self.check("replaced by a load")
+        self.check([1], wins="editor", pattern="()-[x]->()")
+        self.replace("editor", "sync", K="from,to,v\na,b,1\na,b,7\n")
+        self.refused(3, "merge", "G", "loader", "--into", "editor")
+        self.check([1, 7], wins="editor", pattern="()-[x]->()")
+        self.check([1, 6], wins="loader", pattern="()-[x]->()")
+
+    def test_an_undo_brings_back_no_node_that_was_deleted_later(self) -> None:
+        self.begin(None, "CREATE (:L {k: 'a', v: 1})")
+        self.replace("editor", L="k,v\na,2\n")
+        self.edit("MATCH (n) DELETE n")
+        undo = ("undo", "G", "head~1", "--branch", "editor")
+        self.assertIn("conflict divergent-replace", self.run_program(*undo).out)
+        self.done(*undo, *DOUBT)
+        found = self.done("query", "G", "MATCH (n) RETURN n.v AS v", "--branch", "editor", "--json")
+        self.assertEqual(found.lines, [{"v": 1}])
 
 
 class SharedHashes(ProgramTest):

@@ -7,8 +7,8 @@
 #include "adapters/merge/base/merge_job.h"
 #include "store/state/replacements.h"
 
-/* Has the source, or else the target, replaced the table? After gc, that may be uncertain. A sync keeps generated keys,
- * so it counts only for a type without a key. */
+/* Has the source, or else the target, replaced the table? After gc, that may be uncertain. A sync keeps the
+ * generated keys of nodes, so it does not count for those. */
 sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def *type, st_replacement *ret_how,
                                    sluice_error *err);
 /* Have both sides replaced it? False for a type with a key. */

@@ -14,6 +14,7 @@
  *   merge_replaced.c  what the sides' commits show, such as which tables both have replaced
  *   merge_convert.c   values of a property whose type has changed
  *   merge_element.c   a row as labels and properties, which merge one by one
+ *   merge_named.c     the patterns of --pair
  *   merge_floats.c    a float32 that the sides store in columns of different widths
  *   merge_ruled.c     which rule applies to a property that both sides have changed
  *   merge_settle.c    the value that the rule gives

@@ -17,7 +17,8 @@
  * changed the same row. For that, logs are read only for a table to which both sides may have added rows, and the target's
  * only if the source's gives evidence.
  *
- * The same evidence shows whether one side has replaced a table. If its key is generated, a sync is none, since that keeps keys.
+ * The same evidence shows whether one side has replaced a table. A sync does not replace nodes with a generated key, since it
+ * must identify each. It may replace parallel edges.
  *
  * The source of an undo counts as a revert. It has replaced what the undone commit has, and possibly anything else: it may
  * bring back rows that a later sync has loaded again.
@@ -357,7 +358,8 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
 sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def *type, st_replacement *ret_how,
                                    sluice_error *err)
 {
-    search s = {.job = job, .table = type->table, .judge = judge_replacing, .ignores_syncs = !mrg_is_keyless(type)};
+    search s = {.job = job, .table = type->table, .judge = judge_replacing};
+    s.ignores_syncs = !type->edge && !mrg_is_keyless(type);
     PF_TRY(search_side(&s, source, err));
     const bool is_taken_back = job->options->undo && source; /* its rows come back under their own ids */
     *ret_how = ST_NOT_REPLACED;

@@ -6,6 +6,8 @@
  *   merge_redo.c      after a conflict, the decisions that still hold
  *   merge_values.c    a table that both sides have replaced, by the values of its rows
  *   merge_successors.c rows without a key that one side has replaced and the other has edited
+ *   merge_untraced.c  such rows whose successors could be any of the new rows
+ *   merge_groups.c    the changed rows for both, in groups
  *   merge_decide.c    what comes of a row that both sides may have changed
  *   merge_apply.c     a decided block: fragments are adopted, or rows copied
  *   merge_adopt.c     tables that a fast-forward takes over as they are
@@ -107,6 +109,9 @@ sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error
  * target's and the source's new rows. */
 sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, st_row_set *const added[MRG_ANCESTORS],
                                    sluice_error *err);
+
+/* merge_untraced.c: lists conflicts. Call it after mrg_find_theirs of the first base for all tables. */
+sluice_status mrg_check_untraced(mrg_job *job, sluice_error *err);
 
 /* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);

@@ -154,6 +154,7 @@ static sluice_status merge_independent(mrg_job *job, const mrg_links *links, slu
         largest = mrg_count_changes(&table->theirs) > largest ? mrg_count_changes(&table->theirs) : largest;
     }
     job->large = rows > mrg_many_rows();
+    PF_TRY(mrg_check_untraced(job, err));
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
         if (mrg_follows_links(links, table))
             continue;

@@ -6,7 +6,7 @@
  * So a merged group is always one side's, and has no more rows than that side.
  *
  * Rows without a key have no base, so a property cannot be summed. In a type with such a rule, equal changes conflict too,
- * unless they only remove rows.
+ * unless they only remove rows. So they do if gc has left a side's replacement uncertain, since statements may have added them.
  *
  * Syncs of different parts of a node type change different rows. So if both sides synced it and no row was added or
  * removed by both, a group is only the nodes with equal values, and none of them conflicts.
@@ -198,8 +198,8 @@ done:
 static bool is_conflict(const grouping *all, const group *of)
 {
     const uint64_t ours = of->changes[CO_SIDE_OURS], theirs = of->changes[CO_SIDE_THEIRS];
-    return (ours != theirs || (all->sums && of->has_written)) &&
-           (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
+    const bool may_count_twice = (all->sums || all->is_assumed) && of->has_written;
+    return (ours != theirs || may_count_twice) && (of->changes[CO_SIDE_BASE] != 0 || (ours != 0 && theirs != 0));
 }
 
 static bool is_taken(const grouping *all, const group *of)
@@ -216,7 +216,7 @@ static sluice_status report(const grouping *all, const group *of, sluice_error *
                        : all->table->ends ? "both branches replaced the type, with different edges between these nodes"
                                           : "both branches replaced the type, with different rows";
     if (all->is_assumed)
-        text = "the branches have different rows, and the expired history may hide that both replaced the type";
+        text = "both branches have changed these rows, and the expired history may hide that both replaced the type";
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, of->reader, of->place, NULL,
                         &st_snapshot_view(job->write->base)->head, &job->result->source_head, text, err));
     if (all->is_assumed && !job->options->undo)

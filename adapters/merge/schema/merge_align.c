@@ -1,8 +1,8 @@
 /* See merge_align.h. */
 #include "adapters/merge/schema/merge_align.h"
+#include "adapters/merge/base/merge_named.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "adapters/merge/schema/merge_schema.h"
-#include "adapters/merge/twins/merge_named.h"
 #include "store/fragment/row_block.h"
 #include "store/labels/extra_scan.h"
 #include "store/schema/equality.h"

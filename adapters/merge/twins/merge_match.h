@@ -18,7 +18,7 @@
 #ifndef ADAPTERS_MERGE_TWINS_MERGE_MATCH_H
 #define ADAPTERS_MERGE_TWINS_MERGE_MATCH_H
 
-#include "adapters/merge/twins/merge_named.h"
+#include "adapters/merge/base/merge_named.h"
 #include "adapters/merge/twins/merge_pattern.h"
 
 #define MRG_TOO_MANY_PATHS "the paths that MERGE made were not all compared; that needs more --memory"

@@ -1,5 +1,5 @@
 /* See merge_named.h. */
-#include "adapters/merge/twins/merge_named.h"
+#include "adapters/merge/base/merge_named.h"
 #include <ctype.h>
 
 static sluice_status refuse(const char *text, const char *problem, sluice_error *err)

@@ -3,8 +3,8 @@
  * properties. They identify rows that record no MERGE. An empty label before the dot stands for all nodes, and a name may be
  * in backticks, within which a backtick is doubled.
  */
-#ifndef ADAPTERS_MERGE_TWINS_MERGE_NAMED_H
-#define ADAPTERS_MERGE_TWINS_MERGE_NAMED_H
+#ifndef ADAPTERS_MERGE_BASE_MERGE_NAMED_H
+#define ADAPTERS_MERGE_BASE_MERGE_NAMED_H
 
 #include "adapters/merge/base/merge_element.h"
 

@@ -1,0 +1,209 @@
+/*
+ * Rows whose successors cannot be traced.
+ *
+ * merge_successors.c finds a successor within a group (merge_groups.h). But a load moves a row to another group if it changes a
+ * node that nothing identifies, or gives the endpoints of an edge new ids. An overwrite by label may also put a node into another
+ * table. Any new row may then be the successor, and would undo the other side's deletion, or double its update.
+ *
+ * | Term    | Meaning                                                                                                  |
+ * |---------|----------------------------------------------------------------------------------------------------------|
+ * | lost    | a row that the editor has changed or deleted, and for which the loader has no row left in its group       |
+ * | stray   | a new row of the loader, for which neither the base nor the editor has a row in its group                 |
+ * | renewed | of a table: the loader has replaced its nodes, or those at one of its ends, and they have no declared key |
+ *
+ * A lost row is a conflict if a renewed table with one of its labels has a stray row. Within one table, two nodes that are both
+ * identified are known to differ.
+ *
+ * Choosing the loader settles the conflict. Choosing the editor cannot, since it is unknown which new row would have to go.
+ */
+#include "adapters/merge/base/merge_history.h"
+#include "adapters/merge/rows/merge_groups.h"
+#include "adapters/merge/rows/merge_rows.h"
+#include <stdlib.h>
+
+#define REMEDY                                                                                                         \
+    "if the load's new rows are unrelated, or you will repeat the change after the merge, pass --allow "               \
+    "replacement-doubtful; --pair LABEL.PROPERTY names what identifies a node"
+#define UNDO_REMEDY                                                                                                    \
+    "if the load's new rows are unrelated, or you will repeat the change after the undo, pass --allow "                \
+    "replacement-doubtful"
+
+enum { ANONYMOUS, IDENTIFIED, IDENTITIES };
+
+typedef struct table_facts { /* for one loader; each is found at most once */
+    bool is_judged, is_replaced;
+    bool is_counted;
+    bool has_lost[IDENTITIES], has_stray[IDENTITIES];
+    uint64_t lost_places[IDENTITIES]; /* in the first base */
+} table_facts;
+
+typedef struct tracing {
+    mrg_job *job;
+    bool source_loads;
+    table_facts *tables;
+} tracing;
+
+static sluice_status count_group(void *context, mrg_changed_row *first, const mrg_changed_row *end, sluice_error *err)
+{
+    table_facts *facts = context;
+    uint64_t counts[MRG_ROLES] = {0}, place = 0;
+    (void)err;
+    for (const mrg_changed_row *row = first; row < end; row++) {
+        counts[row->role]++;
+        if (row->role == MRG_ROW_UPDATED || row->role == MRG_ROW_DELETED)
+            place = row->place;
+    }
+    const uint64_t edited = counts[MRG_ROW_UPDATED] + counts[MRG_ROW_DELETED];
+    const uint64_t removed = edited + counts[MRG_ROW_REMOVED];
+    const unsigned identity = first->is_identified ? IDENTIFIED : ANONYMOUS;
+    /* A row that the editor has only copied, by a load of its own, is not changed. */
+    if (edited > counts[MRG_ROW_INSERTED] && removed > counts[MRG_ROW_ADDED]) {
+        facts->has_lost[identity] = true;
+        facts->lost_places[identity] = place;
+    }
+    facts->has_stray[identity] |= counts[MRG_ROW_ADDED] > removed + counts[MRG_ROW_INSERTED];
+    return SLUICE_OK;
+}
+
+/* With `needs_contest`, a table that can have no lost row stays uncounted. */
+static sluice_status count_table(tracing *all, uint32_t index, bool needs_contest, sluice_error *err)
+{
+    table_facts *facts = &all->tables[index];
+    mrg_groups groups;
+    if (facts->is_counted)
+        return SLUICE_OK;
+    sluice_status status = mrg_groups_open(all->job, all->job->tables[index].type, all->source_loads, &groups, err);
+    facts->is_counted = status == SLUICE_OK && (!needs_contest || mrg_groups_are_contested(&groups));
+    if (facts->is_counted)
+        status = mrg_groups_visit(&groups, count_group, facts, err);
+    mrg_groups_close(&groups);
+    return status;
+}
+
+/* Sets *is_replaced if the loader has given new ids to nodes of this type. */
+static sluice_status judge_nodes(tracing *all, uint32_t index, bool *is_replaced, sluice_error *err)
+{
+    const st_type_def *type = all->job->tables[index].type;
+    table_facts *facts = &all->tables[index];
+    if (!facts->is_judged && mrg_may_have_twins(type)) {
+        st_replacement how;
+        PF_TRY(mrg_find_replacement(all->job, all->source_loads, type, &how, err));
+        facts->is_replaced = how != ST_NOT_REPLACED;
+    }
+    facts->is_judged = true;
+    *is_replaced |= facts->is_replaced;
+    return SLUICE_OK;
+}
+
+static sluice_status is_renewed(tracing *all, uint32_t index, bool *ret_is, sluice_error *err)
+{
+    const st_type_def *type = all->job->tables[index].type;
+    *ret_is = false;
+    if (!type->edge)
+        return judge_nodes(all, index, ret_is, err);
+    PF_TRY(judge_nodes(all, type->from, ret_is, err));
+    return judge_nodes(all, type->to, ret_is, err);
+}
+
+static bool may_have_label_of(const st_type_def *type, const st_type_def *other)
+{
+    for (uint32_t i = 0; i < st_type_label_count(other); i++)
+        if (st_type_may_have_label(type, st_type_label(other, i)))
+            return true;
+    return false;
+}
+
+static bool may_share_label(const st_type_def *one, const st_type_def *two)
+{
+    return one->edge == two->edge && (one == two || may_have_label_of(one, two) || may_have_label_of(two, one));
+}
+
+/* The place of a lost row that may have become a stray row of `heir`; or ST_NOWHERE. */
+static uint64_t find_untraced(const table_facts *table, const table_facts *heir)
+{
+    const bool has_stray = heir->has_stray[ANONYMOUS] || heir->has_stray[IDENTIFIED];
+    const bool fits_identified = heir == table ? heir->has_stray[ANONYMOUS] : has_stray;
+    if (table->has_lost[ANONYMOUS] && has_stray)
+        return table->lost_places[ANONYMOUS];
+    return table->has_lost[IDENTIFIED] && fits_identified ? table->lost_places[IDENTIFIED] : ST_NOWHERE;
+}
+
+static sluice_status seek_untraced(tracing *all, uint32_t index, uint64_t *ret_place, sluice_error *err)
+{
+    const mrg_job *job = all->job;
+    const table_facts *facts = &all->tables[index];
+    *ret_place = ST_NOWHERE;
+    for (uint32_t heir = 0; heir < job->table_count && *ret_place == ST_NOWHERE; heir++) {
+        bool may_inherit = may_share_label(job->tables[index].type, job->tables[heir].type);
+        if (may_inherit)
+            PF_TRY(is_renewed(all, heir, &may_inherit, err));
+        if (!may_inherit)
+            continue;
+        PF_TRY(count_table(all, index, true, err));
+        if (!facts->has_lost[ANONYMOUS] && !facts->has_lost[IDENTIFIED])
+            return SLUICE_OK;
+        PF_TRY(count_table(all, heir, false, err));
+        *ret_place = find_untraced(facts, &all->tables[heir]);
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status report(const tracing *all, const st_type_def *type, uint64_t place, sluice_error *err)
+{
+    mrg_job *job = all->job;
+    st_table_reader *base = NULL;
+    const char *text = all->source_loads
+                           ? "changed or deleted here; a load in the other branch has removed it and added "
+                             "rows, and nothing shows whether one of them is its new version"
+                           : "changed or deleted in the other branch; a load here has removed it and added "
+                             "rows, and nothing shows whether one of them is its new version";
+    PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), type->table, &base, err));
+    PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, base, place, NULL, &st_snapshot_view(job->write->base)->head,
+                        &job->result->source_head, text, err));
+    mrg_advise_last(job, REMEDY, UNDO_REMEDY);
+    return SLUICE_OK;
+}
+
+/* Can a load move the type's rows to another group? */
+static bool may_lose_rows(const mrg_job *job, const st_type_def *type)
+{
+    if (!type->edge)
+        return mrg_may_have_twins(type);
+    return mrg_may_have_twins(job->tables[type->from].type) || mrg_may_have_twins(job->tables[type->to].type);
+}
+
+/* Reports at most one conflict. */
+static sluice_status check_table(tracing sides[MRG_ANCESTORS], uint32_t index, sluice_error *err)
+{
+    mrg_job *job = sides[0].job;
+    const mrg_table *table = &job->tables[index];
+    bool is_contested = false, is_merged_by_value = false;
+    if (may_lose_rows(job, table->type))
+        PF_TRY(mrg_may_be_contested(job, table, &is_contested, err));
+    if (is_contested && !table->type->edge) /* merge_values.c then treats all its nodes as one group */
+        PF_TRY(mrg_both_replaced(job, table->type, &is_merged_by_value, err));
+    if (!is_contested || is_merged_by_value)
+        return SLUICE_OK;
+    for (tracing *side = sides; side < sides + MRG_ANCESTORS; side++) {
+        uint64_t place = ST_NOWHERE;
+        if (!mrg_chooses(job, side->source_loads))
+            PF_TRY(seek_untraced(side, index, &place, err));
+        if (place != ST_NOWHERE)
+            return report(side, table->type, place, err);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status mrg_check_untraced(mrg_job *job, sluice_error *err)
+{
+    table_facts *facts = NULL;
+    sluice_status status = SLUICE_OK;
+    if (job->options->matches_by_id || job->table_count == 0)
+        return SLUICE_OK;
+    PF_TRY(PF_NEW(facts, (size_t)MRG_ANCESTORS * job->table_count, err));
+    tracing sides[MRG_ANCESTORS] = {{job, false, facts}, {job, true, facts + job->table_count}};
+    for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)
+        status = check_table(sides, i, err);
+    free(facts);
+    return status;
+}
