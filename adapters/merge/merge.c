@@ -107,6 +107,8 @@ static void drop_rows(mrg_job *job)
         close_side(&job->bases[i]);
     job->base_count = job->ancestor_count = 0;
     pf_number_map_free(&job->dropped);
+    pf_buffer_free(&job->replaced[MRG_TARGET]);
+    pf_buffer_free(&job->replaced[MRG_SOURCE]);
     job->takes_schema = job->retyped = job->aligned = job->revives = false;
 }
 

@@ -28,6 +28,7 @@ CASES = (
     ([10, 10, 13], DELETE, None, [10, 13], [10, 13]),
 )
 NAMED = {"nodes": {"N": {"properties": {"k": "string", "v": "int64"}}}}
+UNIQUE_NAME = "CREATE CONSTRAINT FOR (n:L) REQUIRE n.k IS UNIQUE"
 UNTRACED, DOUBT = "nothing shows whether one of them is its new version", ("--allow", "replacement-doubtful")
 
 
@@ -287,11 +288,11 @@ class Untraced(ProgramTest):
         super().setUp()
         self.numbers = itertools.count()
 
-    def begin(self, schema: dict | None, *statements: str) -> None:
+    def begin(self, schema: dict | None, *statements: str, options: tuple = ()) -> None:
         if schema:
             self.init(schema)
         else:
-            self.done("init", "G", "--open")
+            self.done("init", "G", "--open", *options)
         for statement in statements:
             self.done("query", "G", statement)
         for name in "loader", "editor":
@@ -335,6 +336,41 @@ class Untraced(ProgramTest):
         self.check(UNTRACED, "--pair", "L.k,v")
         self.check([2, 3], *DOUBT)
         self.check([3], "--pair", "L.k", wins="editor")
+
+    def test_an_overwrite_that_only_copies_a_node_does_not_double_it(self) -> None:
+        self.begin(None, "CREATE (:L {k: 'a', v: 1})")
+        self.replace("loader", L="k,v\na,2\n")
+        self.replace("editor", L="k,v\na,1\n")
+        self.check(UNTRACED, wins="editor")
+        self.check([2], wins="loader")
+
+    def test_a_node_may_keep_only_one_of_its_unique_values(self) -> None:
+        self.begin({"nodes": {"N": NAMED["nodes"]["N"] | {"unique": [["v"], ["k"]]}}}, "CREATE (:N {k: 'b', v: 5})")
+        self.edit("MATCH (n) DELETE n")
+        for row in "b,6", "c,5":
+            self.replace("loader", N=f"k,v\n{row}\n")
+            self.assertIn("conflict divergent-replace", self.run_program("merge", "G", "loader", "--into", "editor").out)
+        self.check([], "--pair", "N.v", wins="editor")
+
+    def test_choosing_the_load_discards_the_other_version(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'b', v: 5})")
+        self.replace("loader", "sync", N="k,v\nb,6\n")
+        self.edit("MATCH (n) DELETE n CREATE (:N {k: 'b', v: 9})")
+        self.check([6], "--pair", "N.k", wins="loader")
+        self.check([9], "--pair", "N.k", wins="editor")
+
+    def test_nodes_that_keep_their_keys_leave_no_doubt_about_edges(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (:L {k: 'a'})-[:K {v: 1}]->(:L {k: 'b'}), (:L {k: 'c'})")
+        self.replace("loader", L="k\na\nb\nd\n", K="from,to,v\nb,d,2\n")
+        self.edit("MATCH ()-[r]->() DELETE r")
+        self.check([2], pattern="()-[x]->()")
+
+    def test_another_relationship_type_is_no_successor(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (:L {k: 'a'})-[:K {v: 1}]->(:L {k: 'b'})", options=("--shared-types",))
+        self.replace("loader", "sync", M="from,to,v\na,b,2\n")
+        for branch in "loader", "editor":
+            self.done("query", "G", "MATCH ()-[r:K]->() DELETE r", "--branch", branch)
+        self.check([2], pattern="()-[x]->()")
 
     def test_an_overwrite_that_widens_integers(self) -> None:
         self.begin(None, "CREATE (:L {v: 1}), (:L {v: 5})")
@@ -380,7 +416,7 @@ class Untraced(ProgramTest):
         self.check_untraced([1], "()-[x]->()")
 
     def test_parallel_relationships_with_generated_keys(self) -> None:
-        self.begin(None, "CREATE CONSTRAINT FOR (n:L) REQUIRE n.k IS UNIQUE",
+        self.begin(None, UNIQUE_NAME,
                    "CREATE (a:L {k: 'a'})-[:K {v: 1}]->(b:L {k: 'b'}), (a)-[:K {v: 5}]->(b)")
         self.replace("loader", "sync", K="from,to,v\na,b,1\na,b,6\n")
         self.edit("MATCH ()-[r {v: 5}]->() DELETE r")

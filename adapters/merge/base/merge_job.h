@@ -141,6 +141,7 @@ typedef struct mrg_job {
     const struct mrg_doubts *doubts;      /* merge_audit.h; NULL: none. The plan's arena owns it */
     uint32_t rewrite_count;      /* the delta's first edits, which convert tables of the target (merge_convert.h) */
     struct mrg_rewrite *rewrite; /* their files, which outlive the plan; or NULL */
+    pf_buffer replaced[2]; /* by side, the tables that it may have replaced (merge_replaced.c); empty: not yet listed */
     mrg_lost lost;
 } mrg_job;
 

@@ -48,6 +48,7 @@ typedef struct search {
     mrg_commits *parents;
     mrg_commit_fn *each;
     void *context;
+    const st_schema *schema;                            /* whose types a list covers */
     pf_buffer *replaced;                                /* the text of a list */
     pf_number_map overwritten, synced_tables, possible; /* its tables */
     PF_ARRAY(uint64_t) removed;                         /* the incarnations that have no log */
@@ -184,7 +185,7 @@ static sluice_status list_table(search *s, uint64_t table, st_replacement how, s
 
 static bool is_worth_listing(const search *s, uint64_t table)
 {
-    const st_type_def *type = st_schema_find_table(st_snapshot_view(s->job->source.snapshot)->schema, table);
+    const st_type_def *type = st_schema_find_table(s->schema, table);
     return type && mrg_may_have_twins(type) && pf_number_map_find(&s->overwritten, table) == PF_NO_POSITION;
 }
 
@@ -355,12 +356,40 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     return status;
 }
 
+/* Completes the list after a search by collect_replaced that has ended with `status`, and frees the search. */
+static sluice_status finish_list(search *s, sluice_status status, sluice_error *err)
+{
+    if (status == SLUICE_OK && s->found != NONE)
+        status = list_table(s, ST_ANY_TABLE, ST_MAYBE_REPLACED, err);
+    pf_number_map_free(&s->overwritten);
+    pf_number_map_free(&s->synced_tables);
+    pf_number_map_free(&s->possible);
+    return status;
+}
+
+/* One search for all tables of a plan, so that most need none of their own. */
+static sluice_status may_have_replaced(mrg_job *job, bool source, uint64_t table, bool *ret_may, sluice_error *err)
+{
+    pf_buffer *text = &job->replaced[source ? MRG_SOURCE : MRG_TARGET];
+    if (text->length == 0) {
+        search s = {.job = job, .judge = collect_replaced, .schema = mrg_schema(job), .replaced = text};
+        PF_TRY(pf_buffer_append_text(text, "\n", err));
+        PF_TRY(finish_list(&s, search_side(&s, source, err), err));
+    }
+    const st_replacements list = {.text = (const char *)text->data, .length = text->length};
+    *ret_may = st_replacements_find(list, table, false) != ST_NOT_REPLACED;
+    return SLUICE_OK;
+}
+
 sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def *type, st_replacement *ret_how,
                                    sluice_error *err)
 {
     search s = {.job = job, .table = type->table, .judge = judge_replacing};
     s.ignores_syncs = !type->edge && !mrg_is_keyless(type);
-    PF_TRY(search_side(&s, source, err));
+    bool needs_search = false;
+    PF_TRY(may_have_replaced(job, source, type->table, &needs_search, err));
+    if (needs_search)
+        PF_TRY(search_side(&s, source, err));
     const bool is_taken_back = job->options->undo && source; /* its rows come back under their own ids */
     *ret_how = ST_NOT_REPLACED;
     if (s.found == POSSIBLE && !is_taken_back)
@@ -373,18 +402,12 @@ sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def 
 sluice_status mrg_list_replaced(mrg_job *job, const st_history *target, pf_buffer *text, sluice_error *err)
 {
     const st_schema *schema = st_snapshot_view(job->source.snapshot)->schema;
-    search s = {.job = job, .judge = collect_replaced, .replaced = text};
+    search s = {.job = job, .judge = collect_replaced, .schema = schema, .replaced = text};
     bool may_matter = false;
     for (uint32_t i = 0; i < schema->type_count; i++)
         may_matter |= mrg_may_have_twins(&schema->types[i]);
     PF_TRY(pf_buffer_append_text(text, "\n", err));
-    sluice_status status = may_matter ? search_history(&s, &job->source_history, target, err) : SLUICE_OK;
-    if (status == SLUICE_OK && s.found != NONE)
-        status = list_table(&s, ST_ANY_TABLE, ST_MAYBE_REPLACED, err);
-    pf_number_map_free(&s.overwritten);
-    pf_number_map_free(&s.synced_tables);
-    pf_number_map_free(&s.possible);
-    return status;
+    return may_matter ? finish_list(&s, search_history(&s, &job->source_history, target, err), err) : SLUICE_OK;
 }
 
 sluice_status mrg_mark_replaced(mrg_job *job, const st_history *target, sluice_error *err)

@@ -113,13 +113,12 @@ static sluice_status find_pairs(mrg_groups *all, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Identifies the node by its value for the rule, if it has one. */
+/* Counts the node's value for the rule, if it has one. */
 static sluice_status identify_by(mrg_groups *all, const st_rule *rule, const st_row_cursor *at, mrg_changed_row *row,
                                  sluice_error *err)
 {
     PF_TRY(st_rule_value_in(rule, mrg_schema(all->job), all->table.type, at->columns, at->row, &all->text, err));
-    row->is_identified = all->text.length > 0;
-    if (row->is_identified)
+    if (all->text.length > 0 && row->identities++ == 0)
         row->group = rule->digest + pf_xxh64_of(all->text.data, all->text.length);
     return SLUICE_OK;
 }
@@ -143,11 +142,13 @@ static sluice_status identify_by_pair(mrg_groups *all, size_t index, const st_ro
 static sluice_status identify_node(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row, sluice_error *err)
 {
     const st_schema *schema = mrg_schema(all->job);
-    for (uint32_t i = 0; i < schema->rule_count && !row->is_identified; i++)
+    for (size_t i = 0; i < all->pairs.count; i++)
+        PF_TRY(identify_by_pair(all, i, at, row, err));
+    if (row->identities > 0)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < schema->rule_count; i++)
         if (st_rule_is_constraint(&schema->rules[i]))
             PF_TRY(identify_by(all, &schema->rules[i], at, row, err));
-    for (size_t i = 0; i < all->pairs.count && !row->is_identified; i++)
-        PF_TRY(identify_by_pair(all, i, at, row, err));
     return SLUICE_OK;
 }
 
@@ -181,11 +182,21 @@ void mrg_groups_close(mrg_groups *all)
     pf_buffer_free(&all->text);
 }
 
+/* Zero unless the table holds several. */
+static uint64_t hash_relationship_type(const st_type_def *type, const st_row_cursor *at)
+{
+    const int column = st_label_column(type);
+    if (column < 0 || st_column_is_null(&at->columns[column], at->row))
+        return 0;
+    const st_datum name = st_column_datum(&at->columns[column], at->row);
+    return pf_xxh64_of(name.bytes, name.length);
+}
+
 static sluice_status find_group(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row, sluice_error *err)
 {
     switch (all->grouping) {
     case MRG_BY_ENDPOINTS:
-        row->group = mrg_hash_endpoints(at);
+        row->group = mrg_hash_endpoints(at) + hash_relationship_type(all->table.type, at);
         return SLUICE_OK;
     case MRG_BY_START:
         row->group = st_key_hash_row((const st_column *[]){&at->columns[0]}, 1, at->row);
@@ -194,7 +205,7 @@ static sluice_status find_group(mrg_groups *all, const st_row_cursor *at, mrg_ch
         break;
     }
     PF_TRY(identify_node(all, at, row, err));
-    return row->is_identified ? SLUICE_OK : mrg_hash_values(all->job, &all->table, at, &all->text, &row->group, err);
+    return row->identities > 0 ? SLUICE_OK : mrg_hash_values(all->job, &all->table, at, &all->text, &row->group, err);
 }
 
 static sluice_status add_row(mrg_groups *all, const st_row_cursor *at, mrg_changed_row row, sluice_error *err)
@@ -207,7 +218,7 @@ static sluice_status add_row(mrg_groups *all, const st_row_cursor *at, mrg_chang
         return SLUICE_OK;
     if (all->grouping == MRG_BY_ENDPOINTS)
         PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &row.endpoints, err));
-    if (all->grouping != MRG_BY_IDENTITY || row.is_identified)
+    if (all->grouping != MRG_BY_IDENTITY || row.identities > 0)
         PF_TRY(mrg_hash_values(all->job, &all->table, at, &all->text, &row.values, err));
     PF_TRY(st_place_row_id(at->reader, row.place, &row.id, err));
     if (st_row_set_contains(all->editor.ids[ST_UPDATED], row.id))

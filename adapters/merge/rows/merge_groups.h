@@ -2,8 +2,8 @@
  * The changed rows of a table that one side (the loader) may have replaced, while the other (the editor) has changed it too.
  *
  * A load that cannot identify a row removes it, and adds its successor under a new id. A successor can be recognized only within
- * a **group**: the edges from one node to another; the nodes with one unique value, or with the same values for a `--pair`;
- * or else the nodes that are equal.
+ * a **group**. That is the edges of one relationship type from one node to another, or the nodes with one **identity**. A node's
+ * identity is its values for a `--pair`, or else its unique value. If it has neither, its group is the nodes that are equal.
  *
  * A change counts only if it is one against every merge base. Changed rows that do not fit in memory together are visited in
  * several passes, by the hash of their group.
@@ -30,7 +30,7 @@ typedef struct mrg_changed_row {
     pf_sha256 endpoints;    /* zero for a node */
     uint64_t id, place;
     mrg_role role;
-    bool is_identified; /* a node, by a unique value or a `--pair` */
+    uint32_t identities; /* of a node; the first decides its group */
     /* For the visitor; false at first. */
     bool is_paired;  /* with an equal row of another role */
     bool keeps_edit; /* it is a removed row that the editor has changed, or the loader's copy of one */

@@ -47,7 +47,9 @@ static sluice_status match_sides(mrg_job *job, mrg_table *table, matching_fn *ea
         if (how == ST_NOT_REPLACED)
             continue;
         matching all = {.table = table, .has_expired = how == ST_MAYBE_REPLACED};
-        all.is_certain = !all.has_expired && mrg_is_keyless(table->type);
+        /* The loader's edges name its own copies of nodes. Choosing the loader must keep those, or nothing would merge. */
+        const bool keeps_copies = !table->type->edge && mrg_chooses(job, side == MRG_SOURCE);
+        all.is_certain = !all.has_expired && mrg_is_keyless(table->type) && !keeps_copies;
         sluice_status status = mrg_groups_open(job, table->type, side == MRG_SOURCE, &all.groups, err);
         if (status == SLUICE_OK)
             status = each(&all, context, err);
@@ -275,9 +277,6 @@ static sluice_status decide(matching *all, void *context, sluice_error *err)
     mrg_groups *groups = &all->groups;
     (void)context;
     if (!mrg_groups_are_contested(groups))
-        return SLUICE_OK;
-    /* The loader's edges name its own copies of nodes. Choosing the loader must keep those, or nothing would merge. */
-    if (!all->table->type->edge && mrg_chooses(groups->job, groups->source_loads))
         return SLUICE_OK;
     if (!mrg_is_keyless(all->table->type))
         PF_TRY(drop_twins(groups, err));

@@ -9,10 +9,10 @@
  * |---------|----------------------------------------------------------------------------------------------------------|
  * | lost    | a row that the editor has changed or deleted, and for which the loader has no row left in its group       |
  * | stray   | a new row of the loader, for which neither the base nor the editor has a row in its group                 |
- * | renewed | of a table: the loader has replaced its nodes, or those at one of its ends, and they have no declared key |
+ * | renewed | of a table: the loader has replaced its nodes, or has given new ids to nodes at one of its ends           |
  *
- * A lost row is a conflict if a renewed table with one of its labels has a stray row. Within one table, two nodes that are both
- * identified are known to differ.
+ * A lost row is a conflict if a renewed table with one of its labels has a stray row. Within one table, two nodes are known to
+ * differ if each has exactly one identity. A node with several might keep another one than that of its group.
  *
  * Choosing the loader settles the conflict. Choosing the editor cannot, since it is unknown which new row would have to go.
  */
@@ -22,17 +22,16 @@
 #include <stdlib.h>
 
 #define REMEDY                                                                                                         \
-    "if the load's new rows are unrelated, or you will repeat the change after the merge, pass --allow "               \
-    "replacement-doubtful; --pair LABEL.PROPERTY names what identifies a node"
-#define UNDO_REMEDY                                                                                                    \
-    "if the load's new rows are unrelated, or you will repeat the change after the undo, pass --allow "                \
+    "if the load's new rows are unrelated, or you will repeat the change afterwards, pass --allow "                    \
     "replacement-doubtful"
+#define NODE_REMEDY REMEDY "; or name what identifies a node with --pair LABEL.PROPERTY"
 
 enum { ANONYMOUS, IDENTIFIED, IDENTITIES };
 
 typedef struct table_facts { /* for one loader; each is found at most once */
     bool is_judged, is_replaced;
     bool is_counted;
+    bool has_new_ids; /* some node may have one */
     bool has_lost[IDENTITIES], has_stray[IDENTITIES];
     uint64_t lost_places[IDENTITIES]; /* in the first base */
 } table_facts;
@@ -47,17 +46,20 @@ static sluice_status count_group(void *context, mrg_changed_row *first, const mr
 {
     table_facts *facts = context;
     uint64_t counts[MRG_ROLES] = {0}, place = 0;
+    bool is_identified = true;
     (void)err;
     for (const mrg_changed_row *row = first; row < end; row++) {
         counts[row->role]++;
+        is_identified &= row->identities == 1;
         if (row->role == MRG_ROW_UPDATED || row->role == MRG_ROW_DELETED)
             place = row->place;
     }
     const uint64_t edited = counts[MRG_ROW_UPDATED] + counts[MRG_ROW_DELETED];
     const uint64_t removed = edited + counts[MRG_ROW_REMOVED];
-    const unsigned identity = first->is_identified ? IDENTIFIED : ANONYMOUS;
-    /* A row that the editor has only copied, by a load of its own, is not changed. */
-    if (edited > counts[MRG_ROW_INSERTED] && removed > counts[MRG_ROW_ADDED]) {
+    const unsigned identity = is_identified ? IDENTIFIED : ANONYMOUS;
+    const bool is_replaced = removed > 0 && counts[MRG_ROW_ADDED] > 0;
+    facts->has_new_ids |= first->identities > 0 ? is_replaced : removed + counts[MRG_ROW_ADDED] > 0;
+    if (edited > 0 && removed > counts[MRG_ROW_ADDED]) {
         facts->has_lost[identity] = true;
         facts->lost_places[identity] = place;
     }
@@ -80,8 +82,7 @@ static sluice_status count_table(tracing *all, uint32_t index, bool needs_contes
     return status;
 }
 
-/* Sets *is_replaced if the loader has given new ids to nodes of this type. */
-static sluice_status judge_nodes(tracing *all, uint32_t index, bool *is_replaced, sluice_error *err)
+static sluice_status has_replaced_nodes(tracing *all, uint32_t index, bool *ret_has, sluice_error *err)
 {
     const st_type_def *type = all->job->tables[index].type;
     table_facts *facts = &all->tables[index];
@@ -91,18 +92,27 @@ static sluice_status judge_nodes(tracing *all, uint32_t index, bool *is_replaced
         facts->is_replaced = how != ST_NOT_REPLACED;
     }
     facts->is_judged = true;
-    *is_replaced |= facts->is_replaced;
+    *ret_has = facts->is_replaced;
+    return SLUICE_OK;
+}
+
+static sluice_status has_new_ids(tracing *all, uint32_t index, bool *ret_has, sluice_error *err)
+{
+    PF_TRY(has_replaced_nodes(all, index, ret_has, err));
+    if (!*ret_has)
+        return SLUICE_OK;
+    PF_TRY(count_table(all, index, false, err));
+    *ret_has = all->tables[index].has_new_ids;
     return SLUICE_OK;
 }
 
 static sluice_status is_renewed(tracing *all, uint32_t index, bool *ret_is, sluice_error *err)
 {
     const st_type_def *type = all->job->tables[index].type;
-    *ret_is = false;
     if (!type->edge)
-        return judge_nodes(all, index, ret_is, err);
-    PF_TRY(judge_nodes(all, type->from, ret_is, err));
-    return judge_nodes(all, type->to, ret_is, err);
+        return has_replaced_nodes(all, index, ret_is, err);
+    PF_TRY(has_new_ids(all, type->from, ret_is, err));
+    return *ret_is ? SLUICE_OK : has_new_ids(all, type->to, ret_is, err);
 }
 
 static bool may_have_label_of(const st_type_def *type, const st_type_def *other)
@@ -128,7 +138,9 @@ static uint64_t find_untraced(const table_facts *table, const table_facts *heir)
     return table->has_lost[IDENTIFIED] && fits_identified ? table->lost_places[IDENTIFIED] : ST_NOWHERE;
 }
 
-static sluice_status seek_untraced(tracing *all, uint32_t index, uint64_t *ret_place, sluice_error *err)
+/* Finds a lost row of the table, or ST_NOWHERE, and the table that may have its successor. */
+static sluice_status seek_untraced(tracing *all, uint32_t index, uint64_t *ret_place, uint32_t *ret_heir,
+                                   sluice_error *err)
 {
     const mrg_job *job = all->job;
     const table_facts *facts = &all->tables[index];
@@ -144,11 +156,13 @@ static sluice_status seek_untraced(tracing *all, uint32_t index, uint64_t *ret_p
             return SLUICE_OK;
         PF_TRY(count_table(all, heir, false, err));
         *ret_place = find_untraced(facts, &all->tables[heir]);
+        *ret_heir = heir;
     }
     return SLUICE_OK;
 }
 
-static sluice_status report(const tracing *all, const st_type_def *type, uint64_t place, sluice_error *err)
+static sluice_status report(const tracing *all, const st_type_def *type, uint64_t place, bool can_pair,
+                            sluice_error *err)
 {
     mrg_job *job = all->job;
     st_table_reader *base = NULL;
@@ -160,7 +174,7 @@ static sluice_status report(const tracing *all, const st_type_def *type, uint64_
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), type->table, &base, err));
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, base, place, NULL, &st_snapshot_view(job->write->base)->head,
                         &job->result->source_head, text, err));
-    mrg_advise_last(job, REMEDY, UNDO_REMEDY);
+    mrg_advise_last(job, can_pair ? NODE_REMEDY : REMEDY, REMEDY);
     return SLUICE_OK;
 }
 
@@ -186,10 +200,11 @@ static sluice_status check_table(tracing sides[MRG_ANCESTORS], uint32_t index, s
         return SLUICE_OK;
     for (tracing *side = sides; side < sides + MRG_ANCESTORS; side++) {
         uint64_t place = ST_NOWHERE;
+        uint32_t heir = index;
         if (!mrg_chooses(job, side->source_loads))
-            PF_TRY(seek_untraced(side, index, &place, err));
+            PF_TRY(seek_untraced(side, index, &place, &heir, err));
         if (place != ST_NOWHERE)
-            return report(side, table->type, place, err);
+            return report(side, table->type, place, heir == index && !table->type->edge, err);
     }
     return SLUICE_OK;
 }
