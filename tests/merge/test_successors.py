@@ -337,6 +337,32 @@ class Untraced(ProgramTest):
         self.check([2, 3], *DOUBT)
         self.check([3], "--pair", "L.k", wins="editor")
 
+    def test_two_overwrites_of_a_new_label(self) -> None:
+        self.begin(None)
+        self.replace("loader", L="k,v\na,1\n")
+        self.replace("editor", L="k,v\na,3\n")
+        self.check("nothing shows which belong together")
+        self.check([1, 3], *DOUBT)
+        self.check([3], "--pair", "L.k", wins="editor")
+
+    def test_parallel_relationships_are_twins_only_if_they_are_equal(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (a:L {k: 'a'})-[:K {v: 1}]->(b:L {k: 'b'}), (a)-[:K {v: 2}]->(b), "
+                                      "(b)-[:K {v: 3}]->(a), (:L {k: 'c'})")
+        stored = "from,to,v\na,b,1\na,b,2\nb,a,3\n"
+        self.replace("loader", "sync", K=stored + "a,b,4\nb,a,6\na,c,8\na,c,9\n")
+        self.replace("editor", "sync", K=stored + "a,b,5\na,b,4\nb,a,7\na,c,10\na,c,8\n")
+        self.check(list(range(1, 11)), pattern="()-[x]->()")
+
+    def test_a_unique_value_identifies_a_relationship(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
+                   "CREATE (:L {k: 'a'})-[:K {v: 1}]->(:L {k: 'b'})")
+        self.edit("MATCH ()-[r]->() DELETE r")
+        self.replace("loader", "sync", K="from,to,v\na,b,2\n")
+        self.check([2], pattern="()-[x]->()")
+        self.replace("loader", "sync", K="from,to,v\na,b,2\nb,a,1\n")
+        self.check("replaced by a load")
+        self.check([2], wins="editor", pattern="()-[x]->()")
+
     def test_an_overwrite_that_only_copies_a_node_does_not_double_it(self) -> None:
         self.begin(None, "CREATE (:L {k: 'a', v: 1})")
         self.replace("loader", L="k,v\na,2\n")

@@ -11,6 +11,10 @@
  * generated keys of nodes, so it does not count for those. */
 sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def *type, st_replacement *ret_how,
                                    sluice_error *err);
+static inline bool mrg_is_certain(st_replacement how)
+{
+    return how == ST_SYNCED || how == ST_OVERWRITTEN;
+}
 /* Have both sides replaced it? False for a type with a key. */
 sluice_status mrg_both_replaced(mrg_job *job, const st_type_def *type, bool *ret_both, sluice_error *err);
 /* Fills an empty buffer with the list of what the source's commits have replaced (store/state/replacements.h). */

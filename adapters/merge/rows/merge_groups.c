@@ -86,7 +86,7 @@ bool mrg_groups_are_contested(const mrg_groups *all)
     return intersects(all->editor.ids[ST_UPDATED], removed) || intersects(all->editor.ids[ST_DELETED], removed);
 }
 
-/* ---- the identity of a node ---- */
+/* ---- the identity of a row ---- */
 
 /* A pair that names every property cannot tie a changed node to its earlier version. */
 static bool omits_a_property(const mrg_named *pair, const st_type_def *type)
@@ -113,7 +113,7 @@ static sluice_status find_pairs(mrg_groups *all, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* Counts the node's value for the rule, if it has one. */
+/* Counts the row's value for the rule, if it has one. */
 static sluice_status identify_by(mrg_groups *all, const st_rule *rule, const st_row_cursor *at, mrg_changed_row *row,
                                  sluice_error *err)
 {
@@ -139,7 +139,7 @@ static sluice_status identify_by_pair(mrg_groups *all, size_t index, const st_ro
     return identify_by(all, &rule, at, row, err);
 }
 
-static sluice_status identify_node(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row, sluice_error *err)
+static sluice_status identify_row(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row, sluice_error *err)
 {
     const st_schema *schema = mrg_schema(all->job);
     for (size_t i = 0; i < all->pairs.count; i++)
@@ -147,7 +147,7 @@ static sluice_status identify_node(mrg_groups *all, const st_row_cursor *at, mrg
     if (row->identities > 0)
         return SLUICE_OK;
     for (uint32_t i = 0; i < schema->rule_count; i++)
-        if (st_rule_is_constraint(&schema->rules[i]))
+        if (st_rule_is_constraint(&schema->rules[i]) && schema->rules[i].scope.edges == all->table.type->edge)
             PF_TRY(identify_by(all, &schema->rules[i], at, row, err));
     return SLUICE_OK;
 }
@@ -161,7 +161,7 @@ sluice_status mrg_groups_open(mrg_job *job, const st_type_def *type, bool source
     *ret_all = (mrg_groups){.job = job,
                             .table = {.type = type, .ends = type->edge ? 2 : 0},
                             .source_loads = source_loads,
-                            .grouping = type->edge ? MRG_BY_ENDPOINTS : MRG_BY_IDENTITY,
+                            .grouping = MRG_BY_IDENTITY,
                             .loader.snapshot = sides[source_loads],
                             .editor.snapshot = sides[!source_loads]};
     PF_TRY(mrg_copy_specs(job, type, &ret_all->table.specs, &ret_all->table.count, err));
@@ -194,18 +194,17 @@ static uint64_t hash_relationship_type(const st_type_def *type, const st_row_cur
 
 static sluice_status find_group(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row, sluice_error *err)
 {
-    switch (all->grouping) {
-    case MRG_BY_ENDPOINTS:
-        row->group = mrg_hash_endpoints(at) + hash_relationship_type(all->table.type, at);
-        return SLUICE_OK;
-    case MRG_BY_START:
+    if (all->grouping == MRG_BY_START) {
         row->group = st_key_hash_row((const st_column *[]){&at->columns[0]}, 1, at->row);
         return SLUICE_OK;
-    case MRG_BY_IDENTITY:
-        break;
     }
-    PF_TRY(identify_node(all, at, row, err));
-    return row->identities > 0 ? SLUICE_OK : mrg_hash_values(all->job, &all->table, at, &all->text, &row->group, err);
+    PF_TRY(identify_row(all, at, row, err));
+    if (row->identities > 0)
+        return SLUICE_OK;
+    if (!all->table.type->edge)
+        return mrg_hash_values(all->job, &all->table, at, &all->text, &row->group, err);
+    row->group = mrg_hash_endpoints(at) + hash_relationship_type(all->table.type, at);
+    return SLUICE_OK;
 }
 
 static sluice_status add_row(mrg_groups *all, const st_row_cursor *at, mrg_changed_row row, sluice_error *err)
@@ -216,9 +215,10 @@ static sluice_status add_row(mrg_groups *all, const st_row_cursor *at, mrg_chang
     if ((row.group >> 32) % all->parts != all->part ||
         (all->is_focused && pf_number_map_find(&all->focus, row.group) == PF_NO_POSITION))
         return SLUICE_OK;
-    if (all->grouping == MRG_BY_ENDPOINTS)
+    const bool is_edge = all->table.type->edge;
+    if (is_edge && all->grouping == MRG_BY_IDENTITY && row.identities == 0)
         PF_TRY(mrg_digest_endpoints(at->columns, at->row, &all->text, &row.endpoints, err));
-    if (all->grouping != MRG_BY_IDENTITY || row.identities > 0)
+    if (is_edge || row.identities > 0) /* the nodes of any other group are equal */
         PF_TRY(mrg_hash_values(all->job, &all->table, at, &all->text, &row.values, err));
     PF_TRY(st_place_row_id(at->reader, row.place, &row.id, err));
     if (st_row_set_contains(all->editor.ids[ST_UPDATED], row.id))

@@ -2,8 +2,8 @@
  * The changed rows of a table that one side (the loader) may have replaced, while the other (the editor) has changed it too.
  *
  * A load that cannot identify a row removes it, and adds its successor under a new id. A successor can be recognized only within
- * a **group**. That is the edges of one relationship type from one node to another, or the nodes with one **identity**. A node's
- * identity is its values for a `--pair`, or else its unique value. If it has neither, its group is the nodes that are equal.
+ * a **group**, the rows with one **identity**. That is a node's values for a `--pair`, or else a row's unique value. Without one,
+ * a group is the edges of one relationship type from one node to another, or the nodes that are equal.
  *
  * A change counts only if it is one against every merge base. Changed rows that do not fit in memory together are visited in
  * several passes, by the hash of their group.
@@ -27,10 +27,10 @@ typedef enum mrg_role {
 
 typedef struct mrg_changed_row {
     uint64_t group, values; /* hashes */
-    pf_sha256 endpoints;    /* zero for a node */
+    pf_sha256 endpoints;    /* zero unless they define the group */
     uint64_t id, place;
     mrg_role role;
-    uint32_t identities; /* of a node; the first decides its group */
+    uint32_t identities; /* the first decides its group */
     /* For the visitor; false at first. */
     bool is_paired;  /* with an equal row of another role */
     bool keeps_edit; /* it is a removed row that the editor has changed, or the loader's copy of one */
@@ -42,9 +42,8 @@ typedef struct mrg_changes {
 } mrg_changes;
 
 typedef enum mrg_grouping {
-    MRG_BY_ENDPOINTS,
-    MRG_BY_START, /* merge_links.c decides all edges from one node together */
-    MRG_BY_IDENTITY
+    MRG_BY_IDENTITY,
+    MRG_BY_START /* merge_links.c decides all edges from one node together */
 } mrg_grouping;
 
 typedef struct mrg_groups {

@@ -208,12 +208,12 @@ static sluice_status report(const matching *all, const mrg_changed_row *row, slu
                         &job->result->source_head, texts[all->has_expired][all->groups.source_loads], err));
     if (!all->is_certain)
         mrg_advise_last(job, MRG_DOUBT_REMEDY, MRG_DOUBT_REMEDY);
-    else if (all->table->type->edge)
+    else if (row->identities > 0)
+        mrg_advise_last(job, "--on-conflict ours or theirs keeps one branch's version of the row", NULL);
+    else
         mrg_advise_last(
             job, "--on-conflict ours or theirs keeps one branch's version of the replaced edges between those nodes",
             NULL);
-    else
-        mrg_advise_last(job, "--on-conflict ours or theirs keeps one branch's version of the node", NULL);
     return SLUICE_OK;
 }
 

@@ -14,6 +14,8 @@
  * A lost row is a conflict if a renewed table with one of its labels has a stray row. Within one table, two nodes are known to
  * differ if each has exactly one identity. A node with several might keep another one than that of its group.
  *
+ * If both sides have replaced a table of nodes, their stray rows may be versions of each other. That is a conflict too.
+ *
  * Choosing the loader settles the conflict. Choosing the editor cannot, since it is unknown which new row would have to go.
  */
 #include "adapters/merge/base/merge_history.h"
@@ -29,11 +31,12 @@
 enum { ANONYMOUS, IDENTIFIED, IDENTITIES };
 
 typedef struct table_facts { /* for one loader; each is found at most once */
-    bool is_judged, is_replaced;
+    bool is_judged, is_replaced, is_certain;
     bool is_counted;
     bool has_new_ids; /* some node may have one */
     bool has_lost[IDENTITIES], has_stray[IDENTITIES];
     uint64_t lost_places[IDENTITIES]; /* in the first base */
+    uint64_t stray_place;             /* of an anonymous one, on the loader's side */
 } table_facts;
 
 typedef struct tracing {
@@ -45,14 +48,13 @@ typedef struct tracing {
 static sluice_status count_group(void *context, mrg_changed_row *first, const mrg_changed_row *end, sluice_error *err)
 {
     table_facts *facts = context;
-    uint64_t counts[MRG_ROLES] = {0}, place = 0;
+    uint64_t counts[MRG_ROLES] = {0}, places[MRG_ROLES] = {0};
     bool is_identified = true;
     (void)err;
     for (const mrg_changed_row *row = first; row < end; row++) {
         counts[row->role]++;
         is_identified &= row->identities == 1;
-        if (row->role == MRG_ROW_UPDATED || row->role == MRG_ROW_DELETED)
-            place = row->place;
+        places[row->role] = row->place;
     }
     const uint64_t edited = counts[MRG_ROW_UPDATED] + counts[MRG_ROW_DELETED];
     const uint64_t removed = edited + counts[MRG_ROW_REMOVED];
@@ -61,9 +63,13 @@ static sluice_status count_group(void *context, mrg_changed_row *first, const mr
     facts->has_new_ids |= first->identities > 0 ? is_replaced : removed + counts[MRG_ROW_ADDED] > 0;
     if (edited > 0 && removed > counts[MRG_ROW_ADDED]) {
         facts->has_lost[identity] = true;
-        facts->lost_places[identity] = place;
+        facts->lost_places[identity] = places[counts[MRG_ROW_UPDATED] > 0 ? MRG_ROW_UPDATED : MRG_ROW_DELETED];
     }
-    facts->has_stray[identity] |= counts[MRG_ROW_ADDED] > removed + counts[MRG_ROW_INSERTED];
+    if (counts[MRG_ROW_ADDED] > removed + counts[MRG_ROW_INSERTED]) {
+        facts->has_stray[identity] = true;
+        if (!is_identified)
+            facts->stray_place = places[MRG_ROW_ADDED];
+    }
     return SLUICE_OK;
 }
 
@@ -90,6 +96,7 @@ static sluice_status has_replaced_nodes(tracing *all, uint32_t index, bool *ret_
         st_replacement how;
         PF_TRY(mrg_find_replacement(all->job, all->source_loads, type, &how, err));
         facts->is_replaced = how != ST_NOT_REPLACED;
+        facts->is_certain = mrg_is_certain(how);
     }
     facts->is_judged = true;
     *ret_has = facts->is_replaced;
@@ -186,8 +193,7 @@ static bool may_lose_rows(const mrg_job *job, const st_type_def *type)
     return mrg_may_have_twins(job->tables[type->from].type) || mrg_may_have_twins(job->tables[type->to].type);
 }
 
-/* Reports at most one conflict. */
-static sluice_status check_table(tracing sides[MRG_ANCESTORS], uint32_t index, sluice_error *err)
+static sluice_status check_lost_rows(tracing sides[MRG_ANCESTORS], uint32_t index, sluice_error *err)
 {
     mrg_job *job = sides[0].job;
     const mrg_table *table = &job->tables[index];
@@ -207,6 +213,43 @@ static sluice_status check_table(tracing sides[MRG_ANCESTORS], uint32_t index, s
             return report(side, table->type, place, heir == index && !table->type->edge, err);
     }
     return SLUICE_OK;
+}
+
+/* As in mrg_both_replaced, one side must be certain: after gc, two inserts into an empty table look like overwrites. */
+static sluice_status check_stray_rows(tracing sides[MRG_ANCESTORS], uint32_t index, sluice_error *err)
+{
+    mrg_job *job = sides[0].job;
+    const mrg_table *table = &job->tables[index];
+    const table_facts *ours = &sides[MRG_TARGET].tables[index], *theirs = &sides[MRG_SOURCE].tables[index];
+    st_table_reader *source = NULL;
+    bool is_replaced =
+        !table->type->edge && st_has_generated_key(table->type) && st_row_set_count(table->theirs.to) > 0;
+    if (is_replaced)
+        PF_TRY(has_replaced_nodes(&sides[MRG_SOURCE], index, &is_replaced, err));
+    if (is_replaced)
+        PF_TRY(has_replaced_nodes(&sides[MRG_TARGET], index, &is_replaced, err));
+    if (!is_replaced || !(ours->is_certain || theirs->is_certain))
+        return SLUICE_OK;
+    for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
+        PF_TRY(count_table(&sides[side], index, false, err));
+    if (!ours->has_stray[ANONYMOUS] || !theirs->has_stray[ANONYMOUS])
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(mrg_rows(&job->source), table->type->table, &source, err));
+    PF_TRY(mrg_conflict(
+        job, CO_CONFLICT_REPLACED, source, theirs->stray_place, NULL, &st_snapshot_view(job->write->base)->head,
+        &job->result->source_head,
+        "both branches have overwritten the label with different nodes, and nothing shows which belong together", err));
+    mrg_advise_last(job, NODE_REMEDY, REMEDY);
+    return SLUICE_OK;
+}
+
+/* Reports at most one conflict. */
+static sluice_status check_table(tracing sides[MRG_ANCESTORS], uint32_t index, sluice_error *err)
+{
+    const co_merge_result *result = sides[0].job->result;
+    const uint64_t earlier = result->conflicts_found;
+    PF_TRY(check_lost_rows(sides, index, err));
+    return result->conflicts_found == earlier ? check_stray_rows(sides, index, err) : SLUICE_OK;
 }
 
 sluice_status mrg_check_untraced(mrg_job *job, sluice_error *err)

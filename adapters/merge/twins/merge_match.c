@@ -1,5 +1,5 @@
 /*
- * The order of the steps that find twins, and steps 1 to 4 (merge_match.h).
+ * The order of the steps that find twins, and steps 1 to 4 and 8 (merge_match.h).
  *
  * Each of these is a join on hashes, called offers. Those of the smaller side are held in memory, in several passes if
  * necessary. Rows that cannot have a twin are dropped first: those whose labels no added row of the other side has, and
@@ -298,6 +298,51 @@ static sluice_status match_named(mrg_matcher *m, uint64_t parts, sluice_error *e
     return SLUICE_OK;
 }
 
+/* ---- relationships that both sides have synced ---- */
+
+static sluice_status offer_equal(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    mrg_pairing *pairing = context;
+    mrg_twins *all = pairing->m->all;
+    mrg_element element;
+    uint64_t sum = 0, term = 0;
+    if (mrg_is_paired(all, row.side, identity->name))
+        return SLUICE_OK;
+    PF_TRY(mrg_twin_element(all, row, &element, err));
+    for (const mrg_item *item = element.items; item < element.items + element.count; item++) {
+        PF_TRY(mrg_item_term(&all->room, item, &term, err));
+        sum += item->kind == MRG_TWIN ? 0 : term;
+    }
+    return mrg_offer(pairing, row, mrg_between(identity, sum), 0, err);
+}
+
+static sluice_status offer_all_equal(mrg_pairing *pairing, void *context, uint32_t side, sluice_error *err)
+{
+    const uint32_t *type = context;
+    mrg_twins *all = pairing->m->all;
+    return mrg_visit(all, side, *type, *mrg_added_rows(all, side, *type), offer_equal, pairing, err);
+}
+
+/* A sync tells parallel relationships apart by their values, so the merge of two syncs does too. */
+static sluice_status match_synced(mrg_matcher *m, uint64_t parts, sluice_error *err)
+{
+    mrg_twins *all = m->all;
+    for (uint32_t i = 0; i < all->schema->type_count; i++) {
+        const st_type_def *type = &all->schema->types[i];
+        bool is_synced = type->edge && st_has_generated_key(type);
+        for (uint32_t side = 0; side < MRG_ANCESTORS && is_synced; side++)
+            is_synced = st_row_set_count(*mrg_added_rows(all, side, i)) > 0;
+        for (uint32_t side = 0; side < MRG_ANCESTORS && is_synced; side++) {
+            st_replacement how;
+            PF_TRY(mrg_find_replacement(all->job, side == MRG_SOURCE, type, &how, err));
+            is_synced = mrg_is_certain(how);
+        }
+        if (is_synced)
+            PF_TRY(mrg_pair_up(m, parts, offer_all_equal, &i, err));
+    }
+    return SLUICE_OK;
+}
+
 /* ---- rows that cannot have a twin ---- */
 
 static bool has_fixed_labels(const st_type_def *type)
@@ -414,7 +459,13 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     if (!m->edges)
         PF_TRY(mrg_match_embedded_paths(m, err));
     PF_TRY(mrg_drop_paired(m->all, m->all->added, err));
-    return options->keeps_apart ? SLUICE_OK : mrg_report_alike(m, err);
+    if (options->keeps_apart)
+        return SLUICE_OK;
+    if (m->edges) {
+        PF_TRY(match_synced(m, parts, err));
+        PF_TRY(mrg_drop_paired(m->all, m->all->added, err));
+    }
+    return mrg_report_alike(m, err);
 }
 
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)

@@ -11,6 +11,7 @@
  * | 5    | were made by MERGE as the same node of equal paths                            | merge_paths.c    |
  * | 6    | were made by MERGE, and the pattern of one matches only the other             | merge_spelled.c  |
  * | 7    | likewise, where that pattern is a path                                        | merge_embedded.c |
+ * | 8    | are equal relationships of a table that both sides have synced or overwritten | merge_match.c    |
  *
  * Steps 6 and 7 only **propose** pairs. A proposal is fused if the MERGEs match in both orders (merge_orders.c), unless another
  * gives one of its rows a different twin. Equal rows that stay apart are a conflict (merge_alike.c).

@@ -243,14 +243,14 @@ typedef enum bind_list_kind {
 
 typedef enum bind_claim {
     BIND_CLAIMS_VALUE, /* a unique one, in a skipping load. `key` is a hash of the element */
-    BIND_CLAIMS_EDGE,  /* in an upsert. `key` is its id */
+    BIND_CLAIMS_EDGE,  /* a new one. `key` is its id */
     BIND_CLAIMS_THE_ONLY, /* in a sync or overwrite: the stored relationship between its endpoints. `key` hashes its values */
     BIND_CLAIMS_ONE_OF /* likewise, of several */
 } bind_claim;
 
 /* The last two kinds have these flags in `rule`. The `key` of a lookalike is its bind_hash_scanned, plus its directories and
  * members. */
-enum { BIND_HAS_UNIQUE_VALUE = 1, BIND_IS_LOOKALIKE = 2, BIND_HAS_NEW_PROPERTY = 4 };
+enum { BIND_IS_LOOKALIKE = 1, BIND_HAS_NEW_PROPERTY = 2 };
 
 /* The other flags mark the fields that a JSON row lacks, and after those the members that any row lacks. Those that share a flag can
  * only make a warning name too many. */
@@ -663,7 +663,8 @@ sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err
 sluice_status bind_claim_value(bind_state *binder, const st_rule *rule, sluice_error *err);
 sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *input, const st_type_def *type,
                                    sluice_error *err);
-uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value);
+uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row,
+                          bool by_value);        /* as st_edge_id */
 #define BIND_PAIRED UINT64_C(0x9E3779B97F4A7C15) /* added to the logged hash of a group that was paired by its values */
 
 /* ---- row_hash.c ---- */

@@ -41,9 +41,9 @@ sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *i
                     input->labels.names[0]);
 }
 
-uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value)
+uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool by_value)
 {
-    return st_edge_id(input->edge_ids, binder->first_id + row, has_value);
+    return st_edge_id(input->edge_ids, binder->first_id + row, by_value);
 }
 
 /* The type stays NULL if an open schema must grow first. */
@@ -180,8 +180,7 @@ static sluice_status take_stored(bind_state *binder, const bind_entry *entry, sl
 
 static sluice_status add_claim(const edge_group *group, bind_claim kind, uint32_t type, uint64_t key, sluice_error *err)
 {
-    const uint32_t flags =
-        group->hash.flags | (group->has_value ? BIND_HAS_UNIQUE_VALUE : 0) | (group->scanned ? BIND_IS_LOOKALIKE : 0);
+    const uint32_t flags = group->hash.flags | (group->scanned ? BIND_IS_LOOKALIKE : 0);
     bind_entry claim = group->sought;
 
     claim.kind = kind & 0xF;
@@ -220,7 +219,8 @@ static sluice_status put_unmatched(const edge_group *group, sluice_error *err)
     binder->element.id = by_id ? (uint64_t)group->id : binder->element.id;
     binder->group = binder->mode == CO_LOAD_UPSERT ? group->sought.hash : 0;
     PF_TRY(bind_put_row(binder, err));
-    if (binder->mode != CO_LOAD_UPSERT || by_id)
+    const bool has_pattern = binder->input->edge_ids.has_pattern && !group->has_value;
+    if (by_id || (binder->mode != CO_LOAD_UPSERT && !has_pattern))
         return SLUICE_OK;
     return add_claim(group, BIND_CLAIMS_EDGE, 0, binder->element.id, err);
 }
@@ -260,7 +260,7 @@ static sluice_status put_one_of_several(edge_group *group, sluice_error *err)
     PF_TRY(bind_hash_row(binder, &binder->base->types[group->stored.items->type], &group->hash, err));
     PF_TRY(choose_table(group, group->hash.all, &type, err));
     binder->element.type = find_stored_type(binder, type);
-    binder->element.id = bind_new_edge_id(binder, binder->input, binder->row, group->has_value);
+    binder->element.id = bind_new_edge_id(binder, binder->input, binder->row, true);
     PF_TRY(bind_put_row(binder, err));
     if (group->hash.has_spilled_field) /* the lookalike has no value there */
         group->scanned = 0;

@@ -4,6 +4,7 @@
  *   | claims of                     | correction                                                                             |
  *   | a unique value, when skipping | the first element keeps it, and rows of others are rejected                            |
  *   | a new edge, in an upsert      | all get the id of the first, so the loader folds them                                  |
+ *   | new edges, in a sync          | each gets an id without a pattern                                                      |
  *   | stored edges, in a sync       | a row is the stored edge with its values. The others are new, and lose nothing to them |
  *
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
@@ -124,6 +125,16 @@ static sluice_status join_repeats(bind_state *binder, bind_entries claims, sluic
 
 /* ---- parallel relationships ---- */
 
+/* Their endpoints do not identify them, so their ids must not make them twins of another branch's relationships. */
+static sluice_status separate_parallels(bind_state *binder, bind_entries claims, sluice_error *err)
+{
+    for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++) {
+        const uint64_t id = bind_new_edge_id(binder, input_of(binder, claim), claim->place, true);
+        PF_TRY(add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err));
+    }
+    return SLUICE_OK;
+}
+
 typedef struct candidate {
     uint64_t hash; /* of its table and values */
     const bind_entry *entry;
@@ -173,7 +184,7 @@ static sluice_status settle_row(bind_state *binder, const bind_entry *claim, con
     if (stored)
         return add_correction(
             binder, claim, claim->rule & BIND_IS_LOOKALIKE ? BIND_FIX_STORED_VALUES : BIND_FIX_STORED_ID, *stored, err);
-    const uint64_t id = bind_new_edge_id(binder, binder->input, claim->place, claim->rule & BIND_HAS_UNIQUE_VALUE);
+    const uint64_t id = bind_new_edge_id(binder, binder->input, claim->place, true);
     return add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err);
 }
 
@@ -405,8 +416,11 @@ static sluice_status settle_claims(bind_state *binder, bind_entries claims, pair
 {
     if (claims.items->kind == BIND_CLAIMS_VALUE)
         return reject_duplicates(binder, claims, err);
-    return binder->mode == CO_LOAD_UPSERT ? join_repeats(binder, claims, err)
-                                          : pair_parallels(binder, claims, all, err);
+    if (binder->mode == CO_LOAD_UPSERT)
+        return join_repeats(binder, claims, err);
+    if (claims.items->kind == BIND_CLAIMS_EDGE)
+        return separate_parallels(binder, claims, err);
+    return pair_parallels(binder, claims, all, err);
 }
 
 static sluice_status settle_partition(bind_state *binder, sluice_error *err)
