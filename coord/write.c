@@ -7,6 +7,7 @@
 #include "coord/base/events.h"
 #include "coord/queue/combine.h"
 #include "coord/read_set/rule_reads.h"
+#include "coord/stages/clearance.h"
 #include "coord/stages/new_schema.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/speculate.h"
@@ -25,7 +26,7 @@
 static sluice_status take_gates(co_run *run, sluice_error *err)
 {
     const sluice_status status = co_stage_gates(run, err);
-    if (st_fence_check(run->volume, err) == SLUICE_OK)
+    if (run->is_cleared || st_fence_check(run->volume, err) == SLUICE_OK)
         return status;
     co_run_enter(run, SLUICE_PHASE_PREPARE);
     return SLUICE_FENCED;
@@ -154,6 +155,18 @@ static sluice_status run_passes(co_run *run, sluice_error *err)
     }
 }
 
+/* Afterwards the run is done, has failed under a confirmed clearance, or begins like a new one (clearance invariant 3). */
+static sluice_status run_cleared_pass(co_run *run, sluice_error *err)
+{
+    run->is_cleared = true;
+    const sluice_status status = run_pass(run, err);
+    if (status != SLUICE_OK && run->is_confirmed)
+        return run->target.explain(run, status, err);
+    if (status != SLUICE_OK || !run->done)
+        co_run_start_over(run, err);
+    return SLUICE_OK;
+}
+
 /* ---- the interface ---- */
 
 static const char *default_actor;
@@ -175,16 +188,11 @@ static void init_run(co_run *run, st_graph *graph, const co_request *request)
         run->request.actor = default_actor;
 }
 
-/* This precedes the stages, because neither a leader of the commit queue nor the receipt of an earlier attempt may acknowledge
- * a write that the guard refuses. */
-static sluice_status check_guard(st_graph *graph, const co_request *request, const co_adapter *adapter,
-                                 sluice_error *err)
+/* This precedes all but a cleared pass, because neither a leader of the commit queue nor the receipt of an earlier attempt may
+ * acknowledge a write that the guard refuses. */
+static sluice_status check_guard(st_graph *graph, const co_request *request, sluice_error *err)
 {
-    if (request->dry_run)
-        return SLUICE_OK;
-    if (!adapter->receives)
-        PF_TRY(st_clone_refuse_write(graph, request->branch, err));
-    if (st_guard_check(st_graph_volume(graph), err) == SLUICE_OK)
+    if (request->dry_run || st_guard_check(st_graph_volume(graph), err) == SLUICE_OK)
         return SLUICE_OK;
     if (err) {
         err->phase = SLUICE_PHASE_PREPARE;
@@ -200,7 +208,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     co_run run;
     PF_ASSERT(!pf_id_is_nil(&request->operation));
     PF_TRY(co_adapter_check(graph, adapter, err));
-    PF_TRY(check_guard(graph, request, adapter, err));
+    if (!request->dry_run && !adapter->receives)
+        PF_TRY(st_clone_refuse_write(graph, request->branch, err));
     init_run(&run, graph, request);
     run.adapter = adapter;
     run.context = context;
@@ -212,7 +221,14 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     if (executor->allowed)
         pf_volume_set_fence(run.volume, executor->allowed, executor->context);
 
-    sluice_status status = run_passes(&run, err);
+    sluice_status status = co_clearance_may_apply(&run) ? run_cleared_pass(&run, err) : SLUICE_OK;
+    if (!run.is_confirmed && check_guard(graph, request, err) != SLUICE_OK) {
+        co_run_resign(&run);
+        co_run_close(&run);
+        return SLUICE_FENCED;
+    }
+    if (status == SLUICE_OK && !run.done)
+        status = run_passes(&run, err);
     co_combine_leave(&run);
     co_reservation_end(&run);
     if (status == SLUICE_WRITE_CONFLICT && request->once)

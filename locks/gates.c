@@ -14,8 +14,10 @@
  * and orphans its entries.
  */
 #include "locks/gates.h"
+#include "locks/region.h"
 #include "platform/check.h"
 #include "platform/process/tally.h"
+#include "platform/sabotage.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -105,6 +107,20 @@ static sluice_status take_next(lk_gates *gates, const pf_id *operation, pf_deadl
     return lk_take(gates->lockfile, byte_of(key), key->exclusive ? PF_LOCK_EXCLUSIVE : PF_LOCK_SHARED, deadline, err);
 }
 
+static sluice_status take_all(lk_gates *gates, const pf_id *operation, pf_deadline deadline, sluice_error *err)
+{
+    bool has_exclusive = false;
+    for (; gates->held < gates->count; gates->held++) {
+        PF_ASSERT(gates->keys[gates->held].incarnation == gates->keys[0].incarnation);
+        PF_TRY(take_next(gates, operation, deadline, err));
+        has_exclusive |= gates->keys[gates->held].exclusive;
+    }
+    /* For a writer with a clearance, the publish lock stands in for its shared gates. */
+    if (!has_exclusive || PF_SABOTAGE(gate_unannounced))
+        return SLUICE_OK;
+    return lk_announce_and_drain(gates->lockfile, deadline, err);
+}
+
 sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, const lk_gate_key *keys, uint32_t count,
                             const pf_id *operation, pf_deadline deadline, lk_gates **ret_gates, bool *ret_orphaned,
                             sluice_error *err)
@@ -120,17 +136,13 @@ sluice_status lk_gates_take(lk_lockfile *lockfile, const lk_gate_hooks *hooks, c
         sort_and_join(gates);
     }
     lk_forget_tests(lockfile); /* planning may have taken long */
-    int64_t clock = pf_tally_clock();
-    for (; gates->held < gates->count; gates->held++) {
-        PF_ASSERT(gates->keys[gates->held].incarnation == gates->keys[0].incarnation);
-        sluice_status status = take_next(gates, operation, deadline, err);
-        if (status != SLUICE_OK) {
-            pf_tally_since(PF_SERIES_GATE_WAIT, clock);
-            lk_gates_release(gates);
-            return status;
-        }
-    }
+    const int64_t clock = pf_tally_clock();
+    const sluice_status status = take_all(gates, operation, deadline, err);
     pf_tally_since(PF_SERIES_GATE_WAIT, clock);
+    if (status != SLUICE_OK) {
+        lk_gates_release(gates);
+        return status;
+    }
     gates->taken = pf_tally_clock();
     *ret_orphaned = gates->orphaned;
     *ret_gates = gates;

@@ -16,6 +16,8 @@ bool lk_try_range(lk_lockfile *lockfile, uint64_t first, uint64_t count);
 /* Tests with one system call that no other handle has a reservation, the turn or a compaction lock, or waits at a
  * turnstile. Later calls of lk_take reuse this test. False after an error, which the separate tests then report. */
 bool lk_is_calm(lk_lockfile *lockfile);
+/* The same, and that none has a gate either. It leaves no result for later calls. */
+bool lk_is_unattended(lk_lockfile *lockfile);
 /* Was the last lk_is_calm true, with no wait, release or lk_forget_tests since? */
 bool lk_was_calm(const lk_lockfile *lockfile);
 

@@ -16,8 +16,11 @@
 #include "locks/held.h"
 #include "locks/line.h"
 #include "locks/order.h"
+#include "locks/region.h"
 #include "platform/check.h"
+#include "platform/sabotage.h"
 #include "platform/volume/parking.h"
+#include "platform/volume/region.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,10 +40,12 @@ struct lk_lockfile {
     hold *holds;
     uint32_t count;
     uint32_t capacity;
-    char path[64];  /* empty if the path is too long */
-    bool reused;    /* and not locked since, so the path may name another file by now */
-    bool no_waiter; /* the last test found all turnstiles free, and nothing was released since */
-    bool calm;      /* see lk_was_calm */
+    char path[64];      /* empty if the path is too long */
+    bool reused;        /* and not locked since, so the path may name another file by now */
+    bool no_waiter;     /* the last test found all turnstiles free, and nothing was released since */
+    bool calm;          /* see lk_was_calm */
+    bool has_region;    /* it was found to have one */
+    uint64_t last_word; /* that it has stored there; these count on from a random start. 0: none */
 };
 
 /* The byte's rank in the lock order. False if it is outside the order. */
@@ -181,6 +186,7 @@ static bool reopen(lk_lockfile *lockfile)
         return false;
     (void)pf_close(lockfile->file, NULL); /* it holds no lock */
     lockfile->file = file;
+    lockfile->has_region = false;
     lk_forget_tests(lockfile);
     return true;
 }
@@ -218,6 +224,29 @@ static sluice_status release_kernel_lock(lk_lockfile *lockfile, hold *held, slui
     *held = lockfile->holds[--lockfile->count];
     return SLUICE_OK;
 }
+
+/* ---- the region (locks/region.h) ---- */
+
+static sluice_status store_new_word(lk_lockfile *lockfile, unsigned word, sluice_error *err)
+{
+    lockfile->last_word = lockfile->last_word ? lockfile->last_word + 1 : pf_random_u64();
+    return pf_write(lockfile->file, word * sizeof(uint64_t), &lockfile->last_word, sizeof(uint64_t), err);
+}
+
+/* Does nothing unless the file has a region. */
+static sluice_status change_word(lk_lockfile *lockfile, unsigned word, sluice_error *err)
+{
+    if (lockfile->kind == OF_BRANCH && !lockfile->has_region)
+        PF_TRY(pf_file_has_region(lockfile->file, &lockfile->has_region, err));
+    return lockfile->has_region ? store_new_word(lockfile, word, err) : SLUICE_OK;
+}
+
+sluice_status lk_announce(lk_lockfile *lockfile, sluice_error *err)
+{
+    return change_word(lockfile, LK_NOTICE, err);
+}
+
+/* ---- taking a lock ---- */
 
 /* Consecutive takes share one test, until a lock is released. */
 static sluice_status test_turnstile(lk_lockfile *lockfile, uint64_t byte, bool *ret_free, sluice_error *err)
@@ -267,7 +296,10 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
         lockfile->calm = false;
         PF_TRY(pf_lock(lockfile->file, LK_TURNSTILE + byte, 1, mode, deadline, err));
     }
-    sluice_status status = pf_lock(lockfile->file, byte, 1, mode, deadline, err);
+    /* A writer with a clearance tests no turnstile. */
+    sluice_status status = turnstile && mode == PF_LOCK_EXCLUSIVE ? lk_announce(lockfile, err) : SLUICE_OK;
+    if (status == SLUICE_OK)
+        status = pf_lock(lockfile->file, byte, 1, mode, deadline, err);
     if (turnstile) {
         sluice_status left = pf_unlock(lockfile->file, LK_TURNSTILE + byte, 1, status == SLUICE_OK ? err : NULL);
         if (status == SLUICE_OK && left != SLUICE_OK) {
@@ -278,7 +310,16 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
     return status;
 }
 
-sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err)
+static void add_hold(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode)
+{
+    lockfile->reused = false;
+    order_take(lockfile, byte);
+    PF_ASSERT(lockfile->count < lockfile->capacity);
+    lockfile->holds[lockfile->count++] = (hold){.byte = byte, .mode = mode, .count = 1};
+}
+
+static sluice_status take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline,
+                          sluice_error *err)
 {
     PF_ASSERT(byte < LK_TURNSTILE);
     hold *held = find(lockfile, byte);
@@ -299,11 +340,81 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
         status = take_kernel_lock(lockfile, byte, mode, deadline, err);
     }
     PF_TRY(status);
-    lockfile->reused = false;
-    order_take(lockfile, byte);
-    PF_ASSERT(lockfile->count < lockfile->capacity);
-    lockfile->holds[lockfile->count++] = (hold){.byte = byte, .mode = mode, .count = 1};
+    add_hold(lockfile, byte, mode);
     return SLUICE_OK;
+}
+
+sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err)
+{
+    PF_TRY(take(lockfile, byte, mode, deadline, err));
+    if (byte != LK_BYTE_PUBLISH || PF_SABOTAGE(stamp_unchanged))
+        return SLUICE_OK;
+    const sluice_status status = change_word(lockfile, LK_STAMP, err);
+    if (status != SLUICE_OK)
+        lk_release(lockfile, byte);
+    return status;
+}
+
+sluice_status lk_take_publish_to_read(lk_lockfile *lockfile, pf_deadline deadline, sluice_error *err)
+{
+    return take(lockfile, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err);
+}
+
+bool lk_take_publish_if_unchanged(lk_lockfile *lockfile, lk_region *seen)
+{
+    lk_region now;
+    if (find(lockfile, LK_BYTE_PUBLISH) || make_room(lockfile, NULL) != SLUICE_OK ||
+        !pf_try_lock_region(lockfile->file, LK_BYTE_PUBLISH, now.words, LK_REGION_WORDS))
+        return false;
+    add_hold(lockfile, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE);
+    /* The stamp changes with each commit, so that no copy of the file can bring back a value that is still expected. */
+    if (memcmp(&now, seen, sizeof now) == 0 && store_new_word(lockfile, LK_STAMP, NULL) == SLUICE_OK) {
+        seen->words[LK_STAMP] = lockfile->last_word;
+        return true;
+    }
+    lk_release(lockfile, LK_BYTE_PUBLISH);
+    return false;
+}
+
+sluice_status lk_announce_and_drain(lk_lockfile *lockfile, pf_deadline deadline, sluice_error *err)
+{
+    PF_TRY(lk_announce(lockfile, err));
+    if (!lockfile->has_region)
+        return SLUICE_OK;
+    PF_TRY(lk_take_publish_to_read(lockfile, deadline, err));
+    lk_release(lockfile, LK_BYTE_PUBLISH);
+    return SLUICE_OK;
+}
+
+sluice_status lk_region_create(lk_lockfile *lockfile, sluice_error *err)
+{
+    PF_ASSERT(lockfile->kind == OF_BRANCH && !lk_holds(lockfile, LK_BYTE_ADMISSION));
+    PF_TRY(take(lockfile, LK_BYTE_ADMISSION, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, err));
+    const sluice_status status = pf_zero_fill(lockfile->file, PF_REGION_BYTES, err);
+    lk_release(lockfile, LK_BYTE_ADMISSION);
+    return status;
+}
+
+sluice_status lk_region_observe(lk_lockfile *lockfile, lk_region *ret_seen, sluice_error *err)
+{
+    PF_ASSERT(lk_holds(lockfile, LK_BYTE_PUBLISH));
+    PF_TRY(pf_file_has_region(lockfile->file, &lockfile->has_region, err)); /* it may have been truncated */
+    if (!lockfile->has_region)
+        return pf_fail(err, SLUICE_NOT_FOUND, "the lock file has no region");
+    PF_TRY(store_new_word(lockfile, LK_STAMP, err)); /* a new region has only zeros */
+    return pf_read_exact(lockfile->file, 0, ret_seen, sizeof *ret_seen, err);
+}
+
+/* ---- tests and releases ---- */
+
+bool lk_is_unattended(lk_lockfile *lockfile)
+{
+    static_assert(LK_BYTE_SCHEMA == 0 && LK_BYTE_BRANCH == 1, "one range covers both gates");
+    const uint64_t first_table = LK_BYTE_GUESTS + 1;
+    bool has_free_gates = false, has_free_rest = false;
+    return lk_is_free(lockfile, LK_BYTE_SCHEMA, 2, &has_free_gates, NULL) == SLUICE_OK && has_free_gates &&
+           lk_is_free(lockfile, first_table, INT64_MAX - first_table, &has_free_rest, NULL) == SLUICE_OK &&
+           has_free_rest;
 }
 
 bool lk_try_range(lk_lockfile *lockfile, uint64_t first, uint64_t count)

@@ -17,7 +17,7 @@
  * |                      |                       |                  | merging of fragments    |                   |
  * | LK_TURNSTILE + byte  | that byte's turnstile | passing through  | an exclusive waiter     | the wait          |
  *
- * coord/targets/reserve_locks.c explains reservations. The graph-wide locks, LK_GRAPH_*, are bytes of locks/graph.
+ * coord/targets/reserve_locks.c explains reservations, and locks/region.h the file's content. The graph-wide locks, LK_GRAPH_*, are bytes of locks/graph.
  *
  * The kernel releases these locks when their owner dies. Holds are counted: two holds of one byte by one handle are one
  * kernel lock. A shared lock is never upgraded.
@@ -50,7 +50,8 @@ void lk_lockfile_close(lk_lockfile *lockfile); /* releases all locks; accepts NU
 bool lk_lockfile_clear(lk_lockfile *lockfile);
 /* For a cleared lock file: whether it was opened by this path. If so, the next lk_take reopens a replaced file. */
 bool lk_lockfile_reuse(lk_lockfile *lockfile, const char *path);
-/* LIVE_WRITER_CONTENTION at the deadline; an expired deadline makes it a try-lock. FENCED if the file was replaced. */
+/* LIVE_WRITER_CONTENTION at the deadline; an expired deadline makes it a try-lock. FENCED if the file was replaced.
+ * Taking a branch's publish lock changes its stamp. */
 sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, pf_deadline deadline, sluice_error *err);
 /* Takes share one test of the turnstiles, until the next release or this call. */
 void lk_forget_tests(lk_lockfile *lockfile);

@@ -154,7 +154,7 @@ static sluice_status wait_in_queue(co_run *run, co_combiner *combiner, bool *ret
     for (;;) {
         PF_TRY(co_queue_read(queue, err));
         PF_TRY(try_lead(queue, ret_leads, err));
-        if (*ret_leads || co_queue_own_reply(queue))
+        if (*ret_leads || co_queue_own_reply(queue) || run->is_cleared) /* clearance invariant 4 */
             return SLUICE_OK;
         if (queue->token && combiner->stalled_round != queue->board.round && !pf_deadline_passed(limit))
             patience = pf_deadline_in_ms(patience_ms); /* the leader is alive, and serves older offers */
@@ -320,6 +320,8 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
         detach(combiner);
     else if (leads)
         lead(run, combiner);
+    else if (run->is_cleared)
+        run->restart = CO_RESTART_FREE;
     PF_ASSERT(!combiner->queue.token); /* queue invariant 2: the log is searched only after the withdrawal */
     if (posted && !run->done)
         PF_TRY(co_outcome_of_offer(run, combiner->offer.since, fences, err));

@@ -8,9 +8,11 @@
  */
 #include "coord/commit/plan.h"
 #include "coord/stages/run.h"
+#include "locks/region.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/schemas.h"
 #include "store/graph/upgrade.h"
@@ -115,11 +117,14 @@ static sluice_status arm(co_run *run, sluice_error *err)
 {
     pf_buffer side = {0};
     sluice_status status;
+    PF_ALWAYS(!run->is_cleared);
     PF_GOTO(status, done, make_intent(run, err));
     PF_GOTO(status, done, place_plan(run, &side, err));
     PF_GOTO(status, done, co_run_check(run, err));
     PF_GOTO(status, done, upgrade_graph(run, err));
     PF_GOTO(status, done, co_slot_take(run->volume, &run->slot, err));
+    if (!PF_SABOTAGE(intent_unannounced))
+        PF_GOTO(status, done, lk_announce(run->locks, err));
     PF_GOTO(status, done, PF_FAILPOINT(ARM_BEFORE_SIDE_FILE, err));
     if (!run->intent.plan_inline)
         PF_GOTO(status, done, co_plan_write(run->volume, &run->intent, &side, err));

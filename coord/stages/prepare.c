@@ -71,6 +71,10 @@ static sluice_status pin(co_run *run, sluice_error *err)
     co_attempt *attempt = run->write.attempt;
     PF_ASSERT(run->recovered); /* invariant 6 */
     co_speculation_begin(run);
+    if (run->is_cleared && !run->speculative) {
+        run->restart = CO_RESTART_FREE;
+        return SLUICE_OK;
+    }
     if (!run->speculative)
         PF_TRY(run->target.pin(run, err));
     if (run->pinned)
@@ -248,6 +252,8 @@ sluice_status co_stage_prepare(co_run *run, sluice_error *err)
     PF_ASSERT(!write->attempt || write->attempt->lock); /* invariant 4 */
     PF_TRY(co_run_check_limits(run, err));
     PF_TRY(pin(run, err));
+    if (run->restart)
+        return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(PREPARE_AFTER_PIN, err));
     PF_TRY(run_payload(run, err));
     if (run->done)
@@ -256,7 +262,8 @@ sluice_status co_stage_prepare(co_run *run, sluice_error *err)
     PF_TRY(run_plan(run, err));
     bool changes = write->delta.edit_count || write->lineage || st_delta_changes_schema(&write->delta) ||
                    st_delta_changes_notes(&write->delta);
-    if (run->speculative && (!changes || write->arms) && !PF_SABOTAGE(speculation_believed)) {
+    if (run->speculative && (!changes || write->arms || write->effect_count > 0) &&
+        !PF_SABOTAGE(speculation_believed)) {
         run->restart = CO_RESTART_FREE;
         return SLUICE_OK;
     }

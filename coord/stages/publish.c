@@ -13,6 +13,7 @@
  */
 #include "coord/stages/publish.h"
 #include "coord/commit/append.h"
+#include "coord/stages/clearance.h"
 #include "coord/stages/speculate.h"
 #include "locks/held.h"
 #include "platform/check.h"
@@ -131,9 +132,12 @@ sluice_status co_publish_members(co_run *run, co_member *members, uint32_t count
     group.count = 0;
     *ret_block = false;
     PF_ASSERT(lk_holds(run->locks, LK_BYTE_PUBLISH) && count <= CO_GROUP_MAX);
-    PF_TRY(pf_volume_check_identity(run->volume, err));
-    PF_TRY(co_run_check_branch(run, err));
-    PF_TRY(co_make_reliable(run->write.graph, run->log, err));
+    PF_ASSERT(run->is_confirmed == run->is_cleared); /* clearance invariant 2 */
+    if (!run->is_confirmed) {
+        PF_TRY(pf_volume_check_identity(run->volume, err));
+        PF_TRY(co_run_check_branch(run, err));
+        PF_TRY(co_make_reliable(run->write.graph, run->log, err));
+    }
     PF_ASSERT(st_log_end(run->log).acknowledged == st_log_end(run->log).number); /* invariant 7 */
     bool stale = co_speculation_is_stale(run);
     for (uint32_t i = 0; i < count; i++) {
@@ -216,8 +220,15 @@ static bool judge_meanwhile(void *context)
            co_arbitrate(&run->claim, 0, &finding, &found, NULL) == SLUICE_OK && finding == CO_HOLDS;
 }
 
-static sluice_status lock_publishing(co_run *run, sluice_error *err)
+/* Takes the gates of the guests and the publish lock. A cleared pass that is not confirmed gets no lock. */
+static sluice_status begin_publishing(co_run *run, sluice_error *err)
 {
+    if (run->is_cleared) {
+        co_clearance_confirm(run);
+        return SLUICE_OK;
+    }
+    if (run->group)
+        run->group->hold(run);
     lk_while_waiting(run->locks, judge_meanwhile, run);
     sluice_status status = lk_take(run->locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, co_run_deadline(run), err);
     lk_while_waiting(run->locks, NULL, NULL);
@@ -238,10 +249,12 @@ static sluice_status publish_once(co_run *run, bool *ret_block, sluice_error *er
 static sluice_status publish(co_run *run, sluice_error *err)
 {
     for (bool block = true; block;) {
-        if (run->group)
-            run->group->hold(run);
-        PF_TRY(lock_publishing(run, err));
+        PF_TRY(begin_publishing(run, err));
+        if (run->is_cleared && !run->is_confirmed)
+            return SLUICE_OK;
         sluice_status status = publish_once(run, &block, err);
+        if (run->done)
+            co_clearance_renew(run);
         if (run->done && run->gates && co_run_is_small_and_local(run) && !run->armed && !run->group)
             co_run_release_locks(run);
         else

@@ -13,7 +13,8 @@
 sluice_status co_stage_gates(co_run *run, sluice_error *err)
 {
     PF_ASSERT(run->tables && !run->gates && !run->armed);
-    PF_TRY(run->target.hold(run, err));
+    if (!run->is_cleared)
+        PF_TRY(run->target.hold(run, err));
     if (run->restart)
         return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(GATES_AFTER, err));
@@ -23,7 +24,8 @@ sluice_status co_stage_gates(co_run *run, sluice_error *err)
 sluice_status co_stage_revalidate(co_run *run, sluice_error *err)
 {
     PF_ASSERT(run->claim.reads == &run->write.reads && run->committed == SLUICE_FALSE);
-    PF_TRY(co_run_call(run, run->target.revalidate, err));
+    if (!run->is_cleared)
+        PF_TRY(co_run_call(run, run->target.revalidate, err));
     return run->restart || run->done ? SLUICE_OK : PF_FAILPOINT(REVALIDATE_AFTER, err);
 }
 

@@ -156,8 +156,9 @@ struct co_run {
     co_reservation reservation;
 
     /* One pass. */
-    bool recovered;   /* stage A has completed */
-    bool speculative; /* the base is not pinned and may be stale (coord/stages/speculate.h) */
+    bool recovered;                /* stage A has completed */
+    bool is_cleared, is_confirmed; /* coord/stages/clearance.h */
+    bool speculative;              /* the base is not pinned and may be stale (coord/stages/speculate.h) */
     bool yields;      /* it leads, and has lost to an older offer; it starts over like a stale speculation */
     uint64_t *tables; /* that the plan writes or reads, each once; in write.arena */
     uint32_t table_count;

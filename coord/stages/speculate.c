@@ -4,12 +4,10 @@
 #include "platform/sabotage.h"
 #include "store/state/commit_edit.h"
 
-#define STREAK 2u /* generations in a row: writers that take turns never speculate */
-
 void co_speculation_begin(co_run *run)
 {
     run->speculative = !run->speculated && !run->pinned && co_run_is_small_and_local(run) &&
-                       st_records_streak(run->write.graph, run->log) >= STREAK &&
+                       st_records_streak(run->write.graph, run->log) >= CO_SPECULATION_STREAK &&
                        st_snapshot_open_kept(run->write.graph, run->log, &run->write.base);
 }
 
@@ -28,6 +26,20 @@ bool co_speculation_is_stale(const co_run *run)
     return end.number != base->generation || !pf_sha256_equal(&end.digest, &base->digest);
 }
 
+void co_run_start_over(co_run *run, sluice_error *err)
+{
+    PF_ASSERT(!run->armed);
+    pf_error_clear(err);
+    co_run_resign(run);
+    co_run_drop_plan(run);
+    co_run_note_litter(run);
+    run->speculated |= run->speculative && !run->yields;
+    run->speculative = run->yields = run->pinned = run->looked_up = run->has_payload = false;
+    run->is_cleared = run->is_confirmed = false;
+    run->restart = CO_NO_RESTART;
+    run->committed = run->acknowledged = SLUICE_FALSE;
+}
+
 bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err)
 {
     bool doubtful = status == SLUICE_OK ? run->restart == CO_RESTART_FREE
@@ -35,14 +47,6 @@ bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err
                                               !PF_SABOTAGE(speculation_believed);
     if (!(run->speculative || run->yields) || !doubtful)
         return false;
-    PF_ASSERT(!run->armed);
-    pf_error_clear(err);
-    co_run_resign(run);
-    co_run_drop_plan(run);
-    co_run_note_litter(run);
-    run->speculated |= !run->yields;
-    run->speculative = run->yields = run->pinned = run->looked_up = run->has_payload = false;
-    run->restart = CO_NO_RESTART;
-    run->committed = run->acknowledged = SLUICE_FALSE;
+    co_run_start_over(run, err);
     return true;
 }

@@ -14,6 +14,8 @@
 
 #include "coord/stages/run.h"
 
+#define CO_SPECULATION_STREAK 2u /* generations in a row: writers that take turns never speculate */
+
 /* In stage B: sets run->speculative and the base, if the write qualifies. */
 void co_speculation_begin(co_run *run);
 /* For a plan that has proved long, and may have to stage files. Fails if the write speculates, so that it starts over now
@@ -21,6 +23,8 @@ void co_speculation_begin(co_run *run);
 sluice_status co_speculation_abandon(const co_write *write, sluice_error *err);
 /* In stage G, with the log refreshed. False for a run that does not speculate. */
 bool co_speculation_is_stale(const co_run *run);
+/* Resets a run that has not armed, so that it begins like a new one. */
+void co_run_start_over(co_run *run, sluice_error *err);
 /* After a pass that ended with `status`. True if the write has been reset and must start over, as must a leader that
  * yields. */
 bool co_speculation_retract(co_run *run, sluice_status status, sluice_error *err);

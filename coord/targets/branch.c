@@ -11,6 +11,7 @@
 #include "coord/stages/outcome.h"
 #include "coord/targets/targets.h"
 #include "locks/held.h"
+#include "locks/region.h"
 #include "platform/join.h"
 #include "platform/test_switch.h"
 
@@ -89,6 +90,8 @@ static void await_turn(co_run *run)
     if (run->restarts > (run->adapter->reruns ? 0 : 1)) {
         co_run_leave_admission(run);
         run->has_turn = take_turn(run, PF_LOCK_EXCLUSIVE);
+        if (run->has_turn)
+            (void)lk_announce(run->locks, NULL); /* like the turn itself, it affects no result */
     } else if (!run->admitted && !lk_is_calm(run->locks) &&
                lk_is_free(run->locks, LK_TURN, 1, &vacant, NULL) == SLUICE_OK && !vacant &&
                take_turn(run, PF_LOCK_SHARED)) {

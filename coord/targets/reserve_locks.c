@@ -17,6 +17,7 @@
 #include "coord/read_set/rule_reads.h"
 #include "coord/targets/targets.h"
 #include "locks/held.h"
+#include "locks/region.h"
 #include "platform/join.h"
 
 #define SECOND_BITS 32
@@ -144,6 +145,7 @@ static void pass_gate(co_run *run, uint64_t byte, pf_lock_mode mode, pf_deadline
 static void drain(co_run *run, const co_scopes *scopes)
 {
     const pf_deadline deadline = pf_deadline_in_ms(DRAIN_MS);
+    (void)lk_announce_and_drain(run->locks, deadline, NULL); /* a failure costs no more than a slow writer does */
     pass_gate(run, LK_BYTE_SCHEMA, PF_LOCK_SHARED, deadline);
     for (size_t i = 0; i < scopes->count; i++) {
         const uint64_t table = co_scope_table(scopes->items[i]);

@@ -130,7 +130,7 @@ sluice_status pf_file_check_identity(pf_file *file, sluice_error *err);
 sluice_status pf_close(pf_file *file, sluice_error *err);
 
 /* A read-only shared mapping of an immutable file; stays valid after the file is closed, until pf_unmap. Length 0 gives
- * a NULL address. Lock files are never mapped. */
+ * a NULL address. A lock file is not immutable: see region.h. */
 typedef struct pf_map {
     const uint8_t *data;
     size_t length;

@@ -66,6 +66,10 @@ typedef struct pf_volume_ops {
     /* full_disk.h; NULL if they are not supported */
     sluice_status (*shrink)(pf_file *file, uint64_t size, sluice_error *err);
     sluice_status (*exchange)(pf_volume *volume, const char *one, const char *other, sluice_error *err);
+
+    /* region.h; NULL if lock files have no region */
+    sluice_status (*length)(pf_file *file, uint64_t *ret_length, sluice_error *err);
+    bool (*read_region)(pf_file *file, uint64_t *ret_words, size_t count);
 } pf_volume_ops;
 
 struct pf_volume { /* first member of each implementation's own */

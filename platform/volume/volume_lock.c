@@ -9,6 +9,7 @@
 
 #include "platform/check.h"
 #include "platform/failpoint.h"
+#include "platform/volume/region.h"
 
 #include <stdlib.h>
 
@@ -92,11 +93,11 @@ void pf_lock_while_waiting(pf_file *file, pf_waiting_fn *work, void *context)
     file->waiting_context = context;
 }
 
-sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode, pf_deadline deadline,
-                      sluice_error *err)
+/* Takes the lock and books it, but does not check the file's identity. */
+static sluice_status lock_unchecked(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode,
+                                    pf_deadline deadline, sluice_error *err)
 {
     pf_volume *volume = file->volume;
-    sluice_status status;
 
     PF_TRY(check_lock_range(start, length, err));
     if (mode == PF_LOCK_EXCLUSIVE && file->access != PF_WRITE)
@@ -110,14 +111,46 @@ sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mo
     volume->counters.locks++;
     PF_TRY(PF_FAILPOINT(VOLUME_LOCK, err));
     PF_TRY(take(file, start, length, mode, deadline, err));
-    bool checked = mode == PF_LOCK_SHARED && file->held_count > 0; /* with the lock that it holds already */
     note_held(file, start, length, mode);
+    return SLUICE_OK;
+}
+
+sluice_status pf_lock(pf_file *file, uint64_t start, uint64_t length, pf_lock_mode mode, pf_deadline deadline,
+                      sluice_error *err)
+{
+    const bool checked = mode == PF_LOCK_SHARED && file->held_count > 0; /* with the lock that it holds already */
+    PF_TRY(lock_unchecked(file, start, length, mode, deadline, err));
     if (checked)
         return SLUICE_OK;
-    status = volume->ops->file_check_identity(file, err);
+    const sluice_status status = file->volume->ops->file_check_identity(file, err);
     if (status != SLUICE_OK)
         (void)pf_unlock(file, start, length, NULL);
     return status;
+}
+
+bool pf_volume_has_regions(const pf_volume *volume)
+{
+    return volume->ops->read_region != NULL;
+}
+
+sluice_status pf_file_has_region(pf_file *file, bool *ret_has, sluice_error *err)
+{
+    uint64_t length = 0;
+    if (pf_volume_has_regions(file->volume))
+        PF_TRY(file->volume->ops->length(file, &length, err));
+    *ret_has = length >= PF_REGION_BYTES;
+    return SLUICE_OK;
+}
+
+bool pf_try_lock_region(pf_file *file, uint64_t byte, uint64_t *ret_words, size_t count)
+{
+    PF_ASSERT(pf_volume_has_regions(file->volume) && count <= PF_REGION_BYTES / sizeof *ret_words);
+    if (lock_unchecked(file, byte, 1, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, NULL) != SLUICE_OK)
+        return false;
+    if (file->volume->ops->read_region(file, ret_words, count))
+        return true;
+    (void)pf_unlock(file, byte, 1, NULL);
+    return false;
 }
 
 sluice_status pf_unlock(pf_file *file, uint64_t start, uint64_t length, sluice_error *err)

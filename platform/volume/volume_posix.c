@@ -352,4 +352,6 @@ const pf_volume_ops pf_posix_ops = {
     .forget_names = forget_names,
     .shrink = pf_posix_shrink,
     .exchange = pf_posix_exchange,
+    .length = pf_posix_length,
+    .read_region = pf_posix_read_region,
 };

@@ -66,6 +66,7 @@ struct pf_posix_file {
     pf_posix_file *next, *previous; /* of a guarded volume */
     void *aside;                    /* the mapping that has replaced `fd`, */
     pid_t aside_in;                 /* in this process */
+    void *region;                   /* volume_posix_region.c; NULL: not mapped */
 };
 
 extern const pf_volume_ops pf_posix_ops;
@@ -122,6 +123,12 @@ sluice_status pf_posix_protect(pf_posix_volume *volume, mode_t seen, sluice_erro
 
 void pf_posix_set_aside(pf_file *base);
 void pf_posix_release_aside(pf_posix_file *file);
+
+/* ---- volume_posix_region.c ---- */
+
+sluice_status pf_posix_length(pf_file *file, uint64_t *ret_length, sluice_error *err);
+bool pf_posix_read_region(pf_file *base, uint64_t *ret_words, size_t count);
+void pf_posix_unmap_region(pf_posix_file *file);
 
 /* ---- volume_posix_fork.c ---- */
 

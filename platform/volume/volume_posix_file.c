@@ -192,6 +192,7 @@ sluice_status pf_posix_file_close(pf_file *file, sluice_error *err)
     pf_posix_fork_hold(pf_posix_of(file->volume));
     pf_posix_fork_unlist_file(pf_posix_file_of(file));
     pf_posix_release_aside(pf_posix_file_of(file));
+    pf_posix_unmap_region(pf_posix_file_of(file));
     /* The descriptor is gone after any return; EINTR says nothing about the data. */
     if (pf_posix_file_of(file)->fd >= 0 && close(pf_posix_file_of(file)->fd) != 0 && errno != EINTR)
         status = pf_volume_fail(err, errno, "closing", file->path);

@@ -10,6 +10,7 @@
 #include "store/graph/internal.h"
 
 #include "locks/held.h"
+#include "locks/region.h"
 #include "platform/array.h"
 #include "platform/check.h"
 #include "store/format/fields.h"
@@ -145,7 +146,7 @@ static sluice_status hold_publish(st_graph *graph, uint64_t incarnation, pf_dead
         (void)snprintf(path, sizeof(path), "%s/locks", folder);
     }
     PF_TRY(lk_lockfile_open(graph->volume, path, ret_held, err));
-    PF_TRY(lk_take(*ret_held, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, deadline, err));
+    PF_TRY(lk_take_publish_to_read(*ret_held, deadline, err));
     lk_set_aside(*ret_held);
     return SLUICE_OK;
 }

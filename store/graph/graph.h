@@ -82,6 +82,7 @@ typedef enum st_kept_kind {
     ST_KEPT_UNRECORDED, /* store/state/ledger_fold.c */
     ST_KEPT_WORKSPACE,  /* store/state/workspace.h */
     ST_KEPT_QUEUE,      /* coord/queue/combine.h */
+    ST_KEPT_CLEARANCE,  /* coord/stages/clearance.c */
     ST_KEPT_MODEL,      /* adapters/mutate/mutate_model.c */
     ST_KEPT_QUERIES,    /* adapters/query/query.c */
     ST_KEPT_SQL,        /* ops/sql/database.c */

@@ -5,6 +5,7 @@
 #include "platform/s3/s3.h"
 #include "store/bucket/bucket.h"
 #include "store/format/document.h"
+#include "store/graph/announce.h"
 #include "store/graph/term.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -110,7 +111,11 @@ sluice_status st_guard_store(pf_volume *volume, const st_guard *guard, sluice_er
 {
     const st_transaction transaction = {
         .context = &(guard_change){volume, guard}, .run = write_guard, .deadline = pf_deadline_in_ms(WAIT_MS)};
-    return st_bucket_transact(volume, &transaction, err);
+    if (!guard->is_set)
+        return st_bucket_transact(volume, &transaction, err);
+    (void)st_announce_to_writers(volume, NULL); /* a failure must not prevent the guard, and recurs below */
+    PF_TRY(st_bucket_transact(volume, &transaction, err));
+    return st_announce_to_writers(volume, err);
 }
 
 static sluice_status flush_content(pf_volume *volume, sluice_error *err)
@@ -129,8 +134,10 @@ sluice_status st_guard_flush(pf_volume *volume, sluice_error *err)
         return SLUICE_OK;
     PF_TRY(PF_FAILPOINT(GUARD_BEFORE_FLUSH, err));
     PF_TRY(pf_is_there(volume, GUARD_FILE, &is_set, err));
-    if (is_set)
+    if (is_set) {
+        PF_TRY(st_announce_to_writers(volume, err)); /* a retry may have found the guard already stored */
         PF_TRY(flush_content(volume, err));
+    }
     PF_TRY(pf_is_there(volume, "cache", &has_folder, err));
     if (has_folder)
         PF_TRY(pf_sync_dir(volume, "cache", err));

@@ -5,6 +5,7 @@
 #include "platform/reason.h"
 #include "store/bucket/bucket.h"
 #include "store/fragment/table_files.h"
+#include "store/graph/announce.h"
 #include "store/graph/guard.h"
 #include "store/graph/internal.h"
 
@@ -60,19 +61,28 @@ static bool has(pf_volume *volume, const char *path)
     return pf_stat_path(volume, path, &(pf_stat){0}, NULL) == SLUICE_OK;
 }
 
-sluice_status st_fence_set(pf_volume *volume, bool fenced, sluice_error *err)
+static sluice_status create_fence(pf_volume *volume, sluice_error *err)
 {
     pf_file *file = NULL;
-    if (has(volume, FENCE_FILE) == fenced || !has(volume, ST_FORMAT_FILE))
-        return SLUICE_OK;
-    if (!fenced)
-        return pf_remove_if_there(volume, FENCE_FILE, err);
     PF_TRY(st_directory_make(volume, "cache", err));
     const sluice_status status = pf_create(volume, FENCE_FILE, &file, err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS)
         return status;
     pf_error_clear(err);
     return pf_close(file, err);
+}
+
+sluice_status st_fence_set(pf_volume *volume, bool fenced, sluice_error *err)
+{
+    if (!has(volume, ST_FORMAT_FILE))
+        return SLUICE_OK;
+    if (!fenced)
+        return has(volume, FENCE_FILE) ? pf_remove_if_there(volume, FENCE_FILE, err) : SLUICE_OK;
+    if (!has(volume, FENCE_FILE)) {
+        (void)st_announce_to_writers(volume, NULL); /* a failure must not prevent the fence, and recurs below */
+        PF_TRY(create_fence(volume, err));
+    }
+    return st_announce_to_writers(volume, err);
 }
 
 /* A damaged cache/ denies nothing. A simulated disk has no host, and its recorded schedules count every call. */

@@ -122,9 +122,16 @@ static sluice_status settle(st_log *log, sluice_error *err)
     return st_log_advance_mark(log, false, err);
 }
 
+bool st_log_resume(st_log *log)
+{
+    log->is_resumed = !log->suspect && !log->overwritten && st_log_is_settled(log);
+    return log->is_resumed;
+}
+
 sluice_status st_log_settle(st_log *log, sluice_error *err)
 {
     PF_ASSERT(log->access == PF_WRITE);
+    log->is_resumed = false;
     PF_TRY(st_log_refresh(log, err));
     if (st_log_is_settled(log))
         return SLUICE_OK;
@@ -292,7 +299,7 @@ static sluice_status check_ready(st_log *log, sluice_error *err)
     if (!st_log_is_settled(log))
         return pf_fail(err, SLUICE_INTERNAL, "an append to a log whose tail is not acknowledged");
     PF_TRY(pf_file_check_identity(log->active.file, err));
-    return pf_file_check_identity(log->current_file, err);
+    return log->is_resumed ? SLUICE_OK : pf_file_check_identity(log->current_file, err);
 }
 
 sluice_status st_log_upgrade(st_log *log, const st_opening_source *opening, sluice_error *err)
@@ -391,6 +398,8 @@ static sluice_status prepare(st_log *log, const pf_buffer *manifest, const pf_bu
         if (!opening)
             return pf_fail(err, SLUICE_INTERNAL,
                            "a record does not fit into its segment and there is no opening record");
+        if (log->is_resumed)
+            PF_TRY(pf_file_check_identity(log->current_file, err));
         PF_TRY(switch_segment(log, log->active.version, opening, bytes->length, err));
         st_record_resalt(bytes->data, log->active.salt);
     }

@@ -17,7 +17,7 @@
  *                       written before the publish lock is released, and synced later.
  *   F/lineage/<number>  The commit history of a segment that gc has removed.
  *   F/suspect           Exists from an I/O error until the log is repaired.
- *   F/locks             Used for byte-range locks (locks/oslock.h). It is never mapped and decides no commit.
+ *   F/locks             Used for byte-range locks (locks/oslock.h). It decides no commit.
  *
  * Each record contains the digest of its parent, so the records form a chain. A record is intact if its header
  * checksum, SHA-256, length, salt, number and parent are all correct. The tail ("end" in identifiers) is the last
@@ -177,6 +177,9 @@ sluice_status st_log_reserve(st_log *log, size_t bytes, sluice_error *err);
 
 /* Refreshes the log. If the tail is above the watermark, makes it durable and advances the watermark. */
 sluice_status st_log_settle(st_log *log, sluice_error *err);
+/* Takes the place of st_log_settle and the check for `suspect`, for a caller that knows that no other handle has had the
+ * publish lock since this one appended. It makes no call. False if the log must be repaired or settled after all. */
+bool st_log_resume(st_log *log);
 typedef enum st_append_outcome {
     ST_APPEND_ACKNOWLEDGED, /* flushed, and so durable */
     ST_APPEND_NOT,          /* certainly not in the chain */

@@ -21,7 +21,7 @@
 #define GRAPH       "g" /* relative, so that the length of the test directory's path changes nothing */
 #define STORED_ROWS 3000u
 #define LOGGED_ROWS 4u
-#define BUSY_AFTER  100u  /* commits without a pause, after which a handle caches its checks of file names */
+#define BUSY_AFTER  100u  /* commits without a pause, after which a handle has a clearance */
 #define STREAM      1200u /* commits, which include segment switches and incremental compactions */
 #define SECOND_NS   INT64_C(1000000000)
 
@@ -189,8 +189,8 @@ static const struct operation {
     {"lookup by sluice_rows_get", open_rows, get_row, {3238, 0, 0}},
     {"lookup by sluice_get", get_json, get_json, {8523, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 32, 70}},
-    {"commit of a busy handle", become_busy, commit_once, {79325, 24, 70}},
-    {"stream of commits", commit_once, commit_stream, {0, 30041, 96501}},
+    {"commit of a busy handle", become_busy, commit_once, {67945, 9, 70}},
+    {"stream of commits", commit_once, commit_stream, {0, 12346, 96501}},
 };
 #define OPERATIONS (sizeof operations / sizeof *operations)
 

@@ -17,6 +17,9 @@ TESTS = Path(os.environ["SLUICE_SOURCE_DIR"], "tests")
 PROGRAMS = Path(os.environ["SLUICE_BUILD_DIR"], "tests", "sabotage")
 # The file of each defect's test, and the case in it. In a file of statements, the case is a part of the statement.
 CATCHERS = {
+    # The clearance of small writes.
+    **dict.fromkeys(("stamp_unchanged", "intent_unannounced", "cleared_beside_intent", "gate_unannounced"),
+                    ("sim/test_clearance.c", "a_cleared_writer_misses_nothing")),
     # The host.
     "role_not_checked": ("serve/test_api_access.py", "test_the_supervisor_checks_the_token_too"),
     "write_limit_ignored": (

@@ -397,7 +397,8 @@ uint64_t pf_sim_digest(const pf_sim_disk *disk)
         inode = pf_sim_look(disk, entry->slot);
         digest = mix(digest, entry->name, strlen(entry->name));
         if (!inode->folder) {
-            digest = mix_file(digest, inode);
+            if (strcmp(entry->name, "locks") != 0) /* its region holds no state */
+                digest = mix_file(digest, inode);
             continue;
         }
         digest = mix(digest, "[", 1);

@@ -657,4 +657,6 @@ const pf_volume_ops pf_sim_ops = {
     .lock_is_free = pf_sim_op_lock_is_free,
     .shrink = pf_sim_op_shrink,
     .exchange = do_exchange,
+    .length = pf_sim_op_length,
+    .read_region = pf_sim_op_read_region,
 };

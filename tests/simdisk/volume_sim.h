@@ -98,6 +98,8 @@ sluice_status pf_sim_op_sync(pf_file *file, sluice_error *err);
 void pf_sim_op_write_behind(pf_file *file, uint64_t offset, uint64_t length);
 sluice_status pf_sim_op_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error *err);
 sluice_status pf_sim_op_file_check_identity(pf_file *file, sluice_error *err);
+sluice_status pf_sim_op_length(pf_file *file, uint64_t *ret_length, sluice_error *err);
+bool pf_sim_op_read_region(pf_file *file, uint64_t *ret_words, size_t count);
 sluice_status pf_sim_op_map(pf_file *file, pf_map *ret_map, sluice_error *err);
 sluice_status pf_sim_op_file_close(pf_file *base, sluice_error *err);
 sluice_status pf_sim_op_lock_try(pf_file *base, uint64_t start, uint64_t length, pf_lock_mode mode, bool *ret_busy,

@@ -1,6 +1,7 @@
 /*
  * The volume port on the simulated disk: contents of files, and byte-range locks per handle.
  */
+#include "platform/volume/region.h"
 #include "tests/simdisk/volume_sim.h"
 
 #include <errno.h>
@@ -150,6 +151,26 @@ sluice_status pf_sim_op_file_check_identity(pf_file *file, sluice_error *err)
     if (pf_sim_find_place(actor, file->path, &place) != 0 || place.slot != sim_file_of(file)->slot)
         return pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
     return SLUICE_OK;
+}
+
+/* No other actor runs here, so histories on branches without a region keep their schedules. */
+sluice_status pf_sim_op_length(pf_file *file, uint64_t *ret_length, sluice_error *err)
+{
+    const sim_actor *actor = sim_actor_of(file->volume);
+
+    if (actor->dead)
+        return pf_sim_fail_dead(err);
+    *ret_length = pf_sim_look(actor->disk, sim_file_of(file)->slot)->size;
+    return SLUICE_OK;
+}
+
+bool pf_sim_op_read_region(pf_file *file, uint64_t *ret_words, size_t count)
+{
+    if (file->volume->ops->check_identity(file->volume, NULL) != SLUICE_OK ||
+        pf_sim_op_file_check_identity(file, NULL) != SLUICE_OK)
+        return false;
+    const sim_inode *inode = pf_sim_look(sim_actor_of(file->volume)->disk, sim_file_of(file)->slot);
+    return inode->size >= PF_REGION_BYTES && pf_sim_content_read(inode, 0, ret_words, count * sizeof *ret_words) > 0;
 }
 
 static void release_map(pf_map *map)

@@ -308,5 +308,7 @@ const pf_volume_ops *pf_sim_ntfs_ops(void)
     volume->lock_try = pf_ntfs_lock_try;
     volume->unlock = pf_ntfs_unlock;
     volume->lock_is_free = pf_ntfs_lock_is_free;
+    volume->length = NULL;
+    volume->read_region = NULL;
     return volume;
 }
