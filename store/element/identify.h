@@ -50,8 +50,7 @@ typedef struct st_edge_ids {
 
 /* `label` is the relationship type, or NULL if the writer names a shared type. `inserts`: the writer seeks no stored relationship. */
 st_edge_ids st_edge_ids_decide(const st_policy *policy, const st_schema *schema, const char *label, bool inserts);
-/* `generated` is the writer's next id. `by_value`: the relationship was sought by a unique value, or by
- * its values because it is one of several between its endpoints. */
+/* `generated` is the writer's next id. `by_value`: the relationship was sought by a unique value. */
 uint64_t st_edge_id(st_edge_ids ids, uint64_t generated, bool by_value);
 
 #endif

@@ -13,6 +13,9 @@
  *
  * The lowest bit of a link's mark is clear if its pattern has no direction.
  *
+ * A sync or an overwrite gives one of several relationships between two nodes a **parallel** id. Bits 30 to 14 have a mark, and the
+ * others are random. Its values identify it, so only an equal relationship is its twin.
+ *
  * An id is **partial** if its MERGE has more parts than the ids can connect: a relationship of bound nodes within a longer
  * path, and the links of such a path. The random bits of the former begin with a mark. In the mark of the latter, the second
  * bit is clear. This is a stored format.
@@ -29,6 +32,8 @@
 #define ST_LINK_MARK     UINT64_C(0x1B5A7)
 #define ST_LINK_DIRECTED (UINT64_C(1) << 14) /* the lowest bit of the mark */
 #define ST_LINK_COMPLETE (UINT64_C(1) << 15) /* the next: the id is not partial */
+
+#define ST_PARALLEL_MARK UINT64_C(0x1C6D9)
 
 #define ST_ID_UNDIRECTED   (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
 #define ST_ID_PARTIAL_MASK (UINT64_C(0x1FF) << 20)
@@ -75,6 +80,16 @@ static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link, st_pattern
     const uint64_t cleared = (traits.undirected ? ST_LINK_DIRECTED : 0) | (traits.partial ? ST_LINK_COMPLETE : 0);
     return st_pattern_id(sum, 0) | (ST_LINK_MARK << 14 ^ cleared) | link.count << 8 | link.position << 2 |
            (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
+}
+
+static inline uint64_t st_parallel_id(uint64_t random)
+{
+    return (uint64_t)(uint32_t)(random >> 14) << 31 | ST_PARALLEL_MARK << 14 | (random & 0x3FFF);
+}
+
+static inline bool st_id_is_parallel(uint64_t id)
+{
+    return (id >> 14 & 0x1FFFF) == ST_PARALLEL_MARK;
 }
 
 static inline uint64_t st_link_without_traits(uint64_t id)

@@ -353,6 +353,23 @@ class Untraced(ProgramTest):
         self.replace("editor", "sync", K=stored + "a,b,5\na,b,4\nb,a,7\na,c,10\na,c,8\n")
         self.check(list(range(1, 11)), pattern="()-[x]->()")
 
+    def test_parallel_relationships_may_arrive_in_different_syncs(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (:L {k: 'a'}), (:L {k: 'b'})")
+        for branch, first in ("loader", 1), ("editor", 2):
+            self.replace(branch, "sync", K=f"from,to,v\na,b,{first}\n")
+            self.replace(branch, "sync", K="from,to,v\na,b,1\na,b,2\n")
+        self.check([1, 2], pattern="()-[x]->()")
+        for branch in "loader", "editor":
+            self.done("query", "G", "MATCH (a {k: 'a'}), (b {k: 'b'}) CREATE (a)-[:K {v: 9}]->(b)", "--branch", branch)
+        self.assertIn("conflict look-alike", self.run_program("merge", "G", "loader", "--into", "editor").out)
+
+    def test_a_relationship_that_gains_a_unique_value(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
+                   "CREATE (:L {k: 'a'})-[:K {w: 1}]->(:L {k: 'b'})")
+        self.replace("loader", "sync", K="from,to,w,v\na,b,1,7\n")
+        self.edit("MATCH ()-[r]->() DELETE r")
+        self.check_untraced([7], "()-[x]->()")
+
     def test_a_unique_value_identifies_a_relationship(self) -> None:
         self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
                    "CREATE (:L {k: 'a'})-[:K {v: 1}]->(:L {k: 'b'})")

@@ -11,8 +11,9 @@
  * | stray   | a new row of the loader, for which neither the base nor the editor has a row in its group                 |
  * | renewed | of a table: the loader has replaced its nodes, or has given new ids to nodes at one of its ends           |
  *
- * A lost row is a conflict if a renewed table with one of its labels has a stray row. Within one table, two nodes are known to
- * differ if each has exactly one identity. A node with several might keep another one than that of its group.
+ * A lost row is a conflict if a renewed table with one of its labels has a stray row. Within one table, two rows are known to
+ * differ if each has exactly one identity. A row with several might keep another one than that of its group. Edges between nodes
+ * that keep their ids are a conflict only if the load may have given one a unique value, or taken that away.
  *
  * If both sides have replaced a table of nodes, their stray rows may be versions of each other. That is a conflict too.
  *
@@ -28,15 +29,15 @@
     "replacement-doubtful"
 #define NODE_REMEDY REMEDY "; or name what identifies a node with --pair LABEL.PROPERTY"
 
-enum { ANONYMOUS, IDENTIFIED, IDENTITIES };
+typedef enum identities { NONE, ONE, SEVERAL, IDENTITY_COUNTS } identities;
 
 typedef struct table_facts { /* for one loader; each is found at most once */
     bool is_judged, is_replaced, is_certain;
     bool is_counted;
     bool has_new_ids; /* some node may have one */
-    bool has_lost[IDENTITIES], has_stray[IDENTITIES];
-    uint64_t lost_places[IDENTITIES]; /* in the first base */
-    uint64_t stray_place;             /* of an anonymous one, on the loader's side */
+    bool has_lost[IDENTITY_COUNTS], has_stray[IDENTITY_COUNTS];
+    uint64_t lost_places[IDENTITY_COUNTS]; /* in the first base */
+    uint64_t stray_place;                  /* of one that has no identity or several, on the loader's side */
 } table_facts;
 
 typedef struct tracing {
@@ -49,16 +50,16 @@ static sluice_status count_group(void *context, mrg_changed_row *first, const mr
 {
     table_facts *facts = context;
     uint64_t counts[MRG_ROLES] = {0}, places[MRG_ROLES] = {0};
-    bool is_identified = true;
+    identities identity = first->identities > 0 ? ONE : NONE;
     (void)err;
     for (const mrg_changed_row *row = first; row < end; row++) {
         counts[row->role]++;
-        is_identified &= row->identities == 1;
+        if (row->identities > 1)
+            identity = SEVERAL;
         places[row->role] = row->place;
     }
     const uint64_t edited = counts[MRG_ROW_UPDATED] + counts[MRG_ROW_DELETED];
     const uint64_t removed = edited + counts[MRG_ROW_REMOVED];
-    const unsigned identity = is_identified ? IDENTIFIED : ANONYMOUS;
     const bool is_replaced = removed > 0 && counts[MRG_ROW_ADDED] > 0;
     facts->has_new_ids |= first->identities > 0 ? is_replaced : removed + counts[MRG_ROW_ADDED] > 0;
     if (edited > 0 && removed > counts[MRG_ROW_ADDED]) {
@@ -67,7 +68,7 @@ static sluice_status count_group(void *context, mrg_changed_row *first, const mr
     }
     if (counts[MRG_ROW_ADDED] > removed + counts[MRG_ROW_INSERTED]) {
         facts->has_stray[identity] = true;
-        if (!is_identified)
+        if (identity != ONE)
             facts->stray_place = places[MRG_ROW_ADDED];
     }
     return SLUICE_OK;
@@ -88,7 +89,7 @@ static sluice_status count_table(tracing *all, uint32_t index, bool needs_contes
     return status;
 }
 
-static sluice_status has_replaced_nodes(tracing *all, uint32_t index, bool *ret_has, sluice_error *err)
+static sluice_status is_replaced_table(tracing *all, uint32_t index, bool *ret_has, sluice_error *err)
 {
     const st_type_def *type = all->job->tables[index].type;
     table_facts *facts = &all->tables[index];
@@ -105,7 +106,7 @@ static sluice_status has_replaced_nodes(tracing *all, uint32_t index, bool *ret_
 
 static sluice_status has_new_ids(tracing *all, uint32_t index, bool *ret_has, sluice_error *err)
 {
-    PF_TRY(has_replaced_nodes(all, index, ret_has, err));
+    PF_TRY(is_replaced_table(all, index, ret_has, err));
     if (!*ret_has)
         return SLUICE_OK;
     PF_TRY(count_table(all, index, false, err));
@@ -117,7 +118,7 @@ static sluice_status is_renewed(tracing *all, uint32_t index, bool *ret_is, slui
 {
     const st_type_def *type = all->job->tables[index].type;
     if (!type->edge)
-        return has_replaced_nodes(all, index, ret_is, err);
+        return is_replaced_table(all, index, ret_is, err);
     PF_TRY(has_new_ids(all, type->from, ret_is, err));
     return *ret_is ? SLUICE_OK : has_new_ids(all, type->to, ret_is, err);
 }
@@ -136,13 +137,26 @@ static bool may_share_label(const st_type_def *one, const st_type_def *two)
 }
 
 /* The place of a lost row that may have become a stray row of `heir`; or ST_NOWHERE. */
-static uint64_t find_untraced(const table_facts *table, const table_facts *heir)
+static uint64_t find_untraced(const table_facts *table, const table_facts *heir, bool endpoints_identify)
 {
-    const bool has_stray = heir->has_stray[ANONYMOUS] || heir->has_stray[IDENTIFIED];
-    const bool fits_identified = heir == table ? heir->has_stray[ANONYMOUS] : has_stray;
-    if (table->has_lost[ANONYMOUS] && has_stray)
-        return table->lost_places[ANONYMOUS];
-    return table->has_lost[IDENTIFIED] && fits_identified ? table->lost_places[IDENTIFIED] : ST_NOWHERE;
+    for (identities lost = NONE; lost < IDENTITY_COUNTS; lost++) {
+        for (identities stray = NONE; stray < IDENTITY_COUNTS; stray++) {
+            const bool groups_identify = lost == ONE || (lost == NONE && endpoints_identify);
+            const bool are_distinct = heir == table && lost == stray && groups_identify;
+            if (table->has_lost[lost] && heir->has_stray[stray] && !are_distinct)
+                return table->lost_places[lost];
+        }
+    }
+    return ST_NOWHERE;
+}
+
+static bool has_unique_values(const mrg_job *job, const st_type_def *type)
+{
+    const st_schema *schema = mrg_schema(job);
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
+        if (st_rule_is_constraint(rule) && rule->scope.edges == type->edge && st_rule_reaches(rule, type))
+            return true;
+    return false;
 }
 
 /* Finds a lost row of the table, or ST_NOWHERE, and the table that may have its successor. */
@@ -150,19 +164,23 @@ static sluice_status seek_untraced(tracing *all, uint32_t index, uint64_t *ret_p
                                    sluice_error *err)
 {
     const mrg_job *job = all->job;
+    const st_type_def *type = job->tables[index].type;
     const table_facts *facts = &all->tables[index];
     *ret_place = ST_NOWHERE;
     for (uint32_t heir = 0; heir < job->table_count && *ret_place == ST_NOWHERE; heir++) {
-        bool may_inherit = may_share_label(job->tables[index].type, job->tables[heir].type);
-        if (may_inherit)
-            PF_TRY(is_renewed(all, heir, &may_inherit, err));
-        if (!may_inherit)
+        bool has_renewed = false, may_change_identity = false;
+        if (!may_share_label(type, job->tables[heir].type))
+            continue;
+        PF_TRY(is_renewed(all, heir, &has_renewed, err));
+        if (heir == index && has_unique_values(job, type))
+            PF_TRY(is_replaced_table(all, heir, &may_change_identity, err));
+        if (!has_renewed && !may_change_identity)
             continue;
         PF_TRY(count_table(all, index, true, err));
-        if (!facts->has_lost[ANONYMOUS] && !facts->has_lost[IDENTIFIED])
+        if (!facts->has_lost[NONE] && !facts->has_lost[ONE] && !facts->has_lost[SEVERAL])
             return SLUICE_OK;
         PF_TRY(count_table(all, heir, false, err));
-        *ret_place = find_untraced(facts, &all->tables[heir]);
+        *ret_place = find_untraced(facts, &all->tables[heir], !has_renewed);
         *ret_heir = heir;
     }
     return SLUICE_OK;
@@ -190,6 +208,8 @@ static bool may_lose_rows(const mrg_job *job, const st_type_def *type)
 {
     if (!type->edge)
         return mrg_may_have_twins(type);
+    if (mrg_may_have_twins(type) && has_unique_values(job, type))
+        return true;
     return mrg_may_have_twins(job->tables[type->from].type) || mrg_may_have_twins(job->tables[type->to].type);
 }
 
@@ -215,6 +235,11 @@ static sluice_status check_lost_rows(tracing sides[MRG_ANCESTORS], uint32_t inde
     return SLUICE_OK;
 }
 
+static bool has_doubtful_stray(const table_facts *facts)
+{
+    return facts->has_stray[NONE] || facts->has_stray[SEVERAL];
+}
+
 /* As in mrg_both_replaced, one side must be certain: after gc, two inserts into an empty table look like overwrites. */
 static sluice_status check_stray_rows(tracing sides[MRG_ANCESTORS], uint32_t index, sluice_error *err)
 {
@@ -225,14 +250,14 @@ static sluice_status check_stray_rows(tracing sides[MRG_ANCESTORS], uint32_t ind
     bool is_replaced =
         !table->type->edge && st_has_generated_key(table->type) && st_row_set_count(table->theirs.to) > 0;
     if (is_replaced)
-        PF_TRY(has_replaced_nodes(&sides[MRG_SOURCE], index, &is_replaced, err));
+        PF_TRY(is_replaced_table(&sides[MRG_SOURCE], index, &is_replaced, err));
     if (is_replaced)
-        PF_TRY(has_replaced_nodes(&sides[MRG_TARGET], index, &is_replaced, err));
+        PF_TRY(is_replaced_table(&sides[MRG_TARGET], index, &is_replaced, err));
     if (!is_replaced || !(ours->is_certain || theirs->is_certain))
         return SLUICE_OK;
     for (uint32_t side = 0; side < MRG_ANCESTORS; side++)
         PF_TRY(count_table(&sides[side], index, false, err));
-    if (!ours->has_stray[ANONYMOUS] || !theirs->has_stray[ANONYMOUS])
+    if (!has_doubtful_stray(ours) || !has_doubtful_stray(theirs))
         return SLUICE_OK;
     PF_TRY(st_table_reader_get(mrg_rows(&job->source), table->type->table, &source, err));
     PF_TRY(mrg_conflict(

@@ -1,5 +1,5 @@
 /*
- * The order of the steps that find twins, and steps 1 to 4 and 8 (merge_match.h).
+ * The order of the steps that find twins, and steps 1 to 4 (merge_match.h).
  *
  * Each of these is a join on hashes, called offers. Those of the smaller side are held in memory, in several passes if
  * necessary. Rows that cannot have a twin are dropped first: those whose labels no added row of the other side has, and
@@ -298,49 +298,52 @@ static sluice_status match_named(mrg_matcher *m, uint64_t parts, sluice_error *e
     return SLUICE_OK;
 }
 
-/* ---- relationships that both sides have synced ---- */
+/* ---- parallel relationships that syncs have added ---- */
 
-static sluice_status offer_equal(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+static sluice_status note_parallel(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
+{
+    (void)row, (void)err;
+    *(bool *)context |= st_id_is_parallel(identity->id);
+    return SLUICE_OK;
+}
+
+/* The first of them may have been alone when it was added, and then has its relationship type as its pattern. */
+static sluice_status offer_parallel(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
 {
     mrg_pairing *pairing = context;
     mrg_twins *all = pairing->m->all;
     mrg_element element;
     uint64_t sum = 0, term = 0;
-    if (mrg_is_paired(all, row.side, identity->name))
+    bool is_synced = st_id_is_parallel(identity->id);
+    const bool may_have_pattern = st_id_may_have_pattern(identity->id);
+    const st_type_def *type = &all->schema->types[row.type];
+    if (!type->edge || !st_has_generated_key(type) || (!is_synced && !may_have_pattern))
         return SLUICE_OK;
     PF_TRY(mrg_twin_element(all, row, &element, err));
-    for (const mrg_item *item = element.items; item < element.items + element.count; item++) {
+    for (const mrg_item *item = element.items; item < element.items + element.count && item->kind != MRG_TWIN; item++) {
         PF_TRY(mrg_item_term(&all->room, item, &term, err));
-        sum += item->kind == MRG_TWIN ? 0 : term;
+        sum += term;
+        is_synced |= may_have_pattern && item->kind == MRG_LABEL && (uint32_t)term == st_id_fingerprint(identity->id);
     }
-    return mrg_offer(pairing, row, mrg_between(identity, sum), 0, err);
+    return is_synced ? mrg_offer(pairing, row, mrg_between(identity, sum), 0, err) : SLUICE_OK;
 }
 
-static sluice_status offer_all_equal(mrg_pairing *pairing, void *context, uint32_t side, sluice_error *err)
+static sluice_status offer_parallels(mrg_pairing *pairing, void *context, uint32_t side, sluice_error *err)
 {
-    const uint32_t *type = context;
-    mrg_twins *all = pairing->m->all;
-    return mrg_visit(all, side, *type, *mrg_added_rows(all, side, *type), offer_equal, pairing, err);
+    (void)context;
+    return mrg_visit_sets(pairing->m->all, side, pairing->m->all->added, offer_parallel, pairing, err);
 }
 
-/* A sync tells parallel relationships apart by their values, so the merge of two syncs does too. */
-static sluice_status match_synced(mrg_matcher *m, uint64_t parts, sluice_error *err)
+static sluice_status match_parallels(mrg_matcher *m, uint64_t parts, sluice_error *err)
 {
     mrg_twins *all = m->all;
-    for (uint32_t i = 0; i < all->schema->type_count; i++) {
+    bool has_any = false;
+    for (uint32_t i = 0; i < all->schema->type_count && !has_any; i++) {
         const st_type_def *type = &all->schema->types[i];
-        bool is_synced = type->edge && st_has_generated_key(type);
-        for (uint32_t side = 0; side < MRG_ANCESTORS && is_synced; side++)
-            is_synced = st_row_set_count(*mrg_added_rows(all, side, i)) > 0;
-        for (uint32_t side = 0; side < MRG_ANCESTORS && is_synced; side++) {
-            st_replacement how;
-            PF_TRY(mrg_find_replacement(all->job, side == MRG_SOURCE, type, &how, err));
-            is_synced = mrg_is_certain(how);
-        }
-        if (is_synced)
-            PF_TRY(mrg_pair_up(m, parts, offer_all_equal, &i, err));
+        for (uint32_t side = 0; side < MRG_ANCESTORS && type->edge && st_has_generated_key(type); side++)
+            PF_TRY(mrg_visit(all, side, i, *mrg_added_rows(all, side, i), note_parallel, &has_any, err));
     }
-    return SLUICE_OK;
+    return has_any ? mrg_pair_up(m, parts, offer_parallels, NULL, err) : SLUICE_OK;
 }
 
 /* ---- rows that cannot have a twin ---- */
@@ -446,6 +449,8 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     PF_TRY(mrg_sift_patterned(m->all, m->edges, &m->patterned, err));
     if (m->all->schema->open)
         PF_TRY(mrg_pair_up(m, parts, offer_values, NULL, err));
+    if (m->edges)
+        PF_TRY(match_parallels(m, parts, err));
     PF_TRY(mrg_drop_paired(m->all, m->patterned, err));
     PF_TRY(mrg_pair_up(m, parts, offer_patterns, &patterns, err));
     PF_TRY(match_named(m, parts, err));
@@ -459,13 +464,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     if (!m->edges)
         PF_TRY(mrg_match_embedded_paths(m, err));
     PF_TRY(mrg_drop_paired(m->all, m->all->added, err));
-    if (options->keeps_apart)
-        return SLUICE_OK;
-    if (m->edges) {
-        PF_TRY(match_synced(m, parts, err));
-        PF_TRY(mrg_drop_paired(m->all, m->all->added, err));
-    }
-    return mrg_report_alike(m, err);
+    return options->keeps_apart ? SLUICE_OK : mrg_report_alike(m, err);
 }
 
 sluice_status mrg_match(mrg_twins *all, bool edges, sluice_error *err)

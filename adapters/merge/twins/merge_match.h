@@ -5,13 +5,13 @@
  * | step | the rows                                                                      | file             |
  * |------|-------------------------------------------------------------------------------|------------------|
  * | 1    | have the same value of a unique rule, in an open graph                        | merge_match.c    |
+ * |      | or are equal parallel relationships that syncs have added                     | merge_match.c    |
  * | 2    | were made by MERGE from the same labels and properties, which both still have | merge_match.c    |
  * | 3    | agree in a pattern that the caller has named (merge_named.h)                  | merge_match.c    |
  * | 4    | are as in 2, but edges in opposite directions, and neither pattern had one    | merge_match.c    |
  * | 5    | were made by MERGE as the same node of equal paths                            | merge_paths.c    |
  * | 6    | were made by MERGE, and the pattern of one matches only the other             | merge_spelled.c  |
  * | 7    | likewise, where that pattern is a path                                        | merge_embedded.c |
- * | 8    | are equal relationships of a table that both sides have synced or overwritten | merge_match.c    |
  *
  * Steps 6 and 7 only **propose** pairs. A proposal is fused if the MERGEs match in both orders (merge_orders.c), unless another
  * gives one of its rows a different twin. Equal rows that stay apart are a conflict (merge_alike.c).

@@ -663,8 +663,9 @@ sluice_status bind_refuse_stored_duplicate(bind_state *binder, sluice_error *err
 sluice_status bind_claim_value(bind_state *binder, const st_rule *rule, sluice_error *err);
 sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *input, const st_type_def *type,
                                    sluice_error *err);
-uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row,
-                          bool by_value);        /* as st_edge_id */
+uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value);
+/* For one of several between its endpoints, in a sync or an overwrite. */
+uint64_t bind_parallel_edge_id(const bind_state *binder, const bind_input *input, uint64_t row);
 #define BIND_PAIRED UINT64_C(0x9E3779B97F4A7C15) /* added to the logged hash of a group that was paired by its values */
 
 /* ---- row_hash.c ---- */

@@ -15,6 +15,7 @@
 #include "ops/input/bind/verdicts.h"
 #include "store/format/mix.h"
 #include "store/schema/open_hint.h"
+#include "store/schema/pattern_ids.h"
 #include "store/value/scalar.h"
 
 typedef struct edge_group {
@@ -41,9 +42,15 @@ sluice_status bind_check_edge_type(const bind_state *binder, const bind_input *i
                     input->labels.names[0]);
 }
 
-uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool by_value)
+uint64_t bind_new_edge_id(const bind_state *binder, const bind_input *input, uint64_t row, bool has_value)
 {
-    return st_edge_id(input->edge_ids, binder->first_id + row, by_value);
+    return st_edge_id(input->edge_ids, binder->first_id + row, has_value);
+}
+
+uint64_t bind_parallel_edge_id(const bind_state *binder, const bind_input *input, uint64_t row)
+{
+    const uint64_t generated = binder->first_id + row;
+    return input->edge_ids.has_pattern ? st_parallel_id(generated) : generated;
 }
 
 /* The type stays NULL if an open schema must grow first. */
@@ -260,7 +267,7 @@ static sluice_status put_one_of_several(edge_group *group, sluice_error *err)
     PF_TRY(bind_hash_row(binder, &binder->base->types[group->stored.items->type], &group->hash, err));
     PF_TRY(choose_table(group, group->hash.all, &type, err));
     binder->element.type = find_stored_type(binder, type);
-    binder->element.id = bind_new_edge_id(binder, binder->input, binder->row, true);
+    binder->element.id = bind_parallel_edge_id(binder, binder->input, binder->row);
     PF_TRY(bind_put_row(binder, err));
     if (group->hash.has_spilled_field) /* the lookalike has no value there */
         group->scanned = 0;

@@ -4,7 +4,7 @@
  *   | claims of                     | correction                                                                             |
  *   | a unique value, when skipping | the first element keeps it, and rows of others are rejected                            |
  *   | a new edge, in an upsert      | all get the id of the first, so the loader folds them                                  |
- *   | new edges, in a sync          | each gets an id without a pattern                                                      |
+ *   | new edges, in a sync          | each gets a parallel id                                                                |
  *   | stored edges, in a sync       | a row is the stored edge with its values. The others are new, and lose nothing to them |
  *
  * So the order of parallel relationships in an input does not matter. A single row for a single stored edge needs no correction.
@@ -125,11 +125,11 @@ static sluice_status join_repeats(bind_state *binder, bind_entries claims, sluic
 
 /* ---- parallel relationships ---- */
 
-/* Their endpoints do not identify them, so their ids must not make them twins of another branch's relationships. */
+/* Their endpoints do not identify them, so their ids must not record a pattern (store/schema/pattern_ids.h). */
 static sluice_status separate_parallels(bind_state *binder, bind_entries claims, sluice_error *err)
 {
     for (const bind_entry *claim = claims.items; claim < claims.items + claims.count; claim++) {
-        const uint64_t id = bind_new_edge_id(binder, input_of(binder, claim), claim->place, true);
+        const uint64_t id = bind_parallel_edge_id(binder, input_of(binder, claim), claim->place);
         PF_TRY(add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err));
     }
     return SLUICE_OK;
@@ -184,7 +184,7 @@ static sluice_status settle_row(bind_state *binder, const bind_entry *claim, con
     if (stored)
         return add_correction(
             binder, claim, claim->rule & BIND_IS_LOOKALIKE ? BIND_FIX_STORED_VALUES : BIND_FIX_STORED_ID, *stored, err);
-    const uint64_t id = bind_new_edge_id(binder, binder->input, claim->place, true);
+    const uint64_t id = bind_parallel_edge_id(binder, binder->input, claim->place);
     return add_correction(binder, claim, BIND_FIX_NEW_ID, (bind_entry){.key = id}, err);
 }
 
