@@ -155,12 +155,12 @@ static sluice_status run_passes(co_run *run, sluice_error *err)
     }
 }
 
-/* Afterwards the run is done, has failed under a confirmed clearance, or begins like a new one (clearance invariant 3). */
+/* Afterwards the run is done, is cancelled, has failed under a confirmed clearance, or begins like a new one (clearance invariant 3). */
 static sluice_status run_cleared_pass(co_run *run, sluice_error *err)
 {
     run->is_cleared = true;
     const sluice_status status = run_pass(run, err);
-    if (status != SLUICE_OK && run->is_confirmed)
+    if (status == SLUICE_CANCELLED || (status != SLUICE_OK && run->is_confirmed))
         return run->target.explain(run, status, err);
     if (status != SLUICE_OK || !run->done)
         co_run_start_over(run, err);

@@ -19,6 +19,7 @@
 #include "locks/region.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
+#include "platform/volume/full_disk.h"
 #include "platform/volume/parking.h"
 #include "platform/volume/region.h"
 #include <stdlib.h>
@@ -241,6 +242,16 @@ static sluice_status change_word(lk_lockfile *lockfile, unsigned word, sluice_er
     return lockfile->has_region ? store_new_word(lockfile, word, err) : SLUICE_OK;
 }
 
+/* A full copy-on-write disk may refuse even this write, which must not stop gc. Emptying the file ends all clearances too. It
+ * raises no signal, because the mapping is read only under the publish lock, which the caller holds. */
+static sluice_status change_word_or_remove(lk_lockfile *lockfile, unsigned word, sluice_error *err)
+{
+    if (change_word(lockfile, word, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    lockfile->has_region = false;
+    return pf_truncate(lockfile->file, 0, err);
+}
+
 sluice_status lk_announce(lk_lockfile *lockfile, sluice_error *err)
 {
     return change_word(lockfile, LK_NOTICE, err);
@@ -296,10 +307,9 @@ static sluice_status take_kernel_lock(lk_lockfile *lockfile, uint64_t byte, pf_l
         lockfile->calm = false;
         PF_TRY(pf_lock(lockfile->file, LK_TURNSTILE + byte, 1, mode, deadline, err));
     }
-    /* A writer with a clearance tests no turnstile. */
-    sluice_status status = turnstile && mode == PF_LOCK_EXCLUSIVE ? lk_announce(lockfile, err) : SLUICE_OK;
-    if (status == SLUICE_OK)
-        status = pf_lock(lockfile->file, byte, 1, mode, deadline, err);
+    if (turnstile && mode == PF_LOCK_EXCLUSIVE) /* a writer with a clearance tests no turnstile */
+        (void)lk_announce(lockfile, NULL);      /* after a failure it is overtaken until that expires */
+    sluice_status status = pf_lock(lockfile->file, byte, 1, mode, deadline, err);
     if (turnstile) {
         sluice_status left = pf_unlock(lockfile->file, LK_TURNSTILE + byte, 1, status == SLUICE_OK ? err : NULL);
         if (status == SLUICE_OK && left != SLUICE_OK) {
@@ -349,7 +359,7 @@ sluice_status lk_take(lk_lockfile *lockfile, uint64_t byte, pf_lock_mode mode, p
     PF_TRY(take(lockfile, byte, mode, deadline, err));
     if (byte != LK_BYTE_PUBLISH || PF_SABOTAGE(stamp_unchanged))
         return SLUICE_OK;
-    const sluice_status status = change_word(lockfile, LK_STAMP, err);
+    const sluice_status status = change_word_or_remove(lockfile, LK_STAMP, err);
     if (status != SLUICE_OK)
         lk_release(lockfile, byte);
     return status;
@@ -378,12 +388,13 @@ bool lk_take_publish_if_unchanged(lk_lockfile *lockfile, lk_region *seen)
 
 sluice_status lk_announce_and_drain(lk_lockfile *lockfile, pf_deadline deadline, sluice_error *err)
 {
-    PF_TRY(lk_announce(lockfile, err));
-    if (!lockfile->has_region)
+    const bool is_announced = lk_announce(lockfile, NULL) == SLUICE_OK; /* else it is tried again below */
+    if (is_announced && !lockfile->has_region)
         return SLUICE_OK;
     PF_TRY(lk_take_publish_to_read(lockfile, deadline, err));
+    const sluice_status status = is_announced ? SLUICE_OK : change_word_or_remove(lockfile, LK_NOTICE, err);
     lk_release(lockfile, LK_BYTE_PUBLISH);
-    return SLUICE_OK;
+    return status;
 }
 
 sluice_status lk_region_create(lk_lockfile *lockfile, sluice_error *err)

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #define EXPIRY_MS     100
-#define RETRY_MS      10 /* after checks that found another writer at work */
+#define RETRY_MS      10 /* after a clearance was refused or lost */
 #define REGION_STREAK 16 /* commits in a row that are worth the region's block of disk */
 
 typedef struct clearance { /* kept with the graph handle */
@@ -70,8 +70,10 @@ void co_clearance_confirm(co_run *run)
         lk_release(run->locks, LK_BYTE_PUBLISH);
         run->is_confirmed = false;
     }
-    if (!run->is_confirmed)
-        held->incarnation = 0;
+    if (run->is_confirmed)
+        return;
+    held->incarnation = 0;
+    held->next_attempt = pf_deadline_in_ms(RETRY_MS); /* the cause may last, and each attempt wastes a plan */
 }
 
 /* The slots are tested first: an owner that dies after that test has either written its frame, or never will. */

@@ -9,9 +9,10 @@
  * Invariants:
  *   1. The region is read before the checks. A lock or a fence is announced once it exists, and an intent while its slot is
  *      locked and before its frame is written. So either the checks find it, or the region changes afterwards.
- *   2. A cleared pass appends only after a confirmation under the same hold of the publish lock.
+ *   2. A cleared pass appends only after a confirmation under the same hold of the publish lock. None succeeds after a failed
+ *      append of this handle, which leaves the region as it was.
  *   3. After any other end of that pass, the write starts over with the complete checks, and uses none of its restarts. Only a
- *      receipt that the pass has found is kept, once the guard has been checked.
+ *      cancellation, or a receipt that the pass has found, is kept, once the guard has been checked.
  *   4. A cleared pass posts no offer, since the guard was not checked.
  *
  * A clearance expires after 100 ms. That bounds how long a change goes unnoticed that nobody announces, such as a file that

@@ -124,7 +124,8 @@ static sluice_status settle(st_log *log, sluice_error *err)
 
 bool st_log_resume(st_log *log)
 {
-    log->is_resumed = !log->suspect && !log->overwritten && st_log_is_settled(log);
+    log->is_resumed =
+        (log->is_resumable || PF_SABOTAGE(failed_append_forgotten)) && !log->overwritten && st_log_is_settled(log);
     return log->is_resumed;
 }
 
@@ -422,6 +423,7 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
 
     PF_ASSERT(log->access == PF_WRITE);
     *ret_outcome = ST_APPEND_NOT;
+    log->is_resumable = false;
     status = prepare(log, manifest, attachments, opening, bytes, ret_digest, err);
     if (status != SLUICE_OK) {
         say_outcome(ST_APPEND_NOT, err);
@@ -448,6 +450,7 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
         marked = PF_FAILPOINT(PUBLISH_AFTER_MARK, NULL);
     if (marked != SLUICE_OK)
         st_log_mark_suspect(log, NULL);
+    log->is_resumable = marked == SLUICE_OK;
 done:
     pf_buffer_reuse(bytes);
     return status;

@@ -342,6 +342,7 @@ struct st_log {
     pf_file *current_file, *mark_file;
     st_current current;
     st_mark mark;
+    bool is_resumable; /* this handle's last append succeeded entirely, and nothing has failed since */
     bool is_resumed; /* st_log_resume has stood in for st_log_settle, so CURRENT is checked only before it is written */
     bool mark_unsynced; /* this handle wrote it since its last sync */
     bool suspect;       /* found by this handle; the file may not have been made */

@@ -178,7 +178,8 @@ sluice_status st_log_reserve(st_log *log, size_t bytes, sluice_error *err);
 /* Refreshes the log. If the tail is above the watermark, makes it durable and advances the watermark. */
 sluice_status st_log_settle(st_log *log, sluice_error *err);
 /* Takes the place of st_log_settle and the check for `suspect`, for a caller that knows that no other handle has had the
- * publish lock since this one appended. It makes no call. False if the log must be repaired or settled after all. */
+ * publish lock since this one appended. It makes no call. False if anything has failed in that append or since, because a failed
+ * segment switch may have changed CURRENT. */
 bool st_log_resume(st_log *log);
 typedef enum st_append_outcome {
     ST_APPEND_ACKNOWLEDGED, /* flushed, and so durable */

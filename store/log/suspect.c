@@ -67,6 +67,7 @@ void st_log_mark_suspect(st_log *log, const pf_buffer *record)
 {
     char path[128];
     pf_file *file = NULL;
+    log->is_resumable = false;
     suspect_path(log, path);
     sluice_status status = pf_create(log->volume, path, &file, NULL);
     if (status == SLUICE_ALREADY_EXISTS)

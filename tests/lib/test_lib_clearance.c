@@ -4,6 +4,7 @@
  */
 #include "lib/handle.h"
 #include "lib_fixture.h"
+#include "locks/oslock.h"
 #include "platform/failpoint.h"
 #include "store/graph/guard.h"
 #include "store/graph/term.h"
@@ -46,8 +47,10 @@ static bool commits_cleared(const lib_fixture *fixture)
 
 static void obtain_clearance(const lib_fixture *fixture)
 {
-    for (unsigned i = 0; !commits_cleared(fixture); i++)
-        assert_true(i < WARM_UP);
+    for (unsigned i = 0; !commits_cleared(fixture); i++) {
+        assert_true(i < 2 * WARM_UP);
+        pf_sleep_until(pf_deadline_in_ms(1).monotonic_ns); /* a lost clearance is not renewed at once */
+    }
 }
 
 static int make_cleared(void **state)
@@ -147,6 +150,66 @@ static void the_record_of_a_killed_publisher_is_not_overwritten(void **state)
     assert_int_equal(lib_count(fixture->graph, "Person"), 2);
 }
 
+static void set_failpoint(const char *setting)
+{
+    sluice_error err = {0};
+    assert_int_equal(setenv("SLUICE_FAILPOINT", setting, 1), 0);
+    pf_failpoints_forget();
+    ASSERT_OK(pf_failpoints_init(&err));
+}
+
+/* CURRENT then names the new segment, although the old one has room for a small record. */
+static void a_failed_segment_switch_ends_the_clearance(void **state)
+{
+    static char large[13000];
+    lib_fixture *fixture = *state;
+    sluice_error err = {0};
+    sluice_graph *other = NULL;
+    (void)snprintf(large, sizeof large, "{\"op\":\"insert\",\"node\":\"Note\",\"set\":{\"text\":\"%012500d\"}}\n", 0);
+    set_failpoint("segment.after_current_write=error");
+    for (unsigned i = 0; try_commit(fixture->graph, large, &err) == SLUICE_OK; i++)
+        assert_true(i < 100);
+    set_failpoint("");
+    (void)lib_commit(fixture->graph, INSERT(1));
+    ASSERT_OK(sluice_open(fixture->path, SLUICE_WRITE, &other, &err));
+    assert_int_equal(lib_count(other, "Person"), 1);
+    sluice_close(other);
+}
+
+static void a_publisher_that_cannot_write_the_stamp_removes_the_region(void **state)
+{
+    lib_fixture *fixture = *state;
+    sluice_error err = {0};
+    lk_lockfile *locks = NULL;
+    ASSERT_OK(lk_lockfile_open(volume_of(fixture), LOCKS, &locks, &err));
+    set_failpoint("volume.write=error");
+    const sluice_status status = lk_take(locks, LK_BYTE_PUBLISH, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err);
+    set_failpoint("");
+    ASSERT_OK(status);
+    lk_lockfile_close(locks);
+    assert_false(commits_cleared(fixture));
+}
+
+static bool cancel_at_second_call(void *context)
+{
+    return ++*(unsigned *)context == 2;
+}
+
+static void a_cancellation_is_final(void **state)
+{
+    lib_fixture *fixture = *state;
+    sluice_error err = {0};
+    sluice_batch *batch = NULL;
+    unsigned calls = 0;
+    const sluice_write_options options = {
+        .size = sizeof options, .cancelled = cancel_at_second_call, .context = &calls};
+    ASSERT_OK(sluice_batch_new(&batch, &err));
+    ASSERT_OK(sluice_batch_json(batch, INSERT(1), strlen(INSERT(1)), &err));
+    ASSERT_FAILS(SLUICE_CANCELLED, sluice_commit(fixture->graph, batch, &options, NULL, &err));
+    sluice_batch_free(batch);
+    assert_int_equal(lib_count(fixture->graph, "Person"), 0);
+}
+
 static void a_lock_file_that_is_emptied_raises_no_signal(void **state)
 {
     lib_fixture *fixture = *state;
@@ -208,6 +271,9 @@ int main(void)
                                         lib_fixture_free),
         CLEARED(the_commit_of_another_handle_is_seen),
         CLEARED(the_record_of_a_killed_publisher_is_not_overwritten),
+        CLEARED(a_failed_segment_switch_ends_the_clearance),
+        CLEARED(a_publisher_that_cannot_write_the_stamp_removes_the_region),
+        CLEARED(a_cancellation_is_final),
         CLEARED(a_lock_file_that_is_emptied_raises_no_signal),
         CLEARED(an_earlier_content_of_the_region_confirms_nothing),
         CLEARED(a_graph_that_was_moved_takes_no_write),

@@ -20,6 +20,7 @@ CATCHERS = {
     # The clearance of small writes.
     **dict.fromkeys(("stamp_unchanged", "intent_unannounced", "cleared_beside_intent", "gate_unannounced"),
                     ("sim/test_clearance.c", "a_cleared_writer_misses_nothing")),
+    "failed_append_forgotten": ("lib/test_lib_clearance.c", "a_failed_segment_switch_ends_the_clearance"),
     # The host.
     "role_not_checked": ("serve/test_api_access.py", "test_the_supervisor_checks_the_token_too"),
     "write_limit_ignored": (

@@ -1,6 +1,6 @@
 /*
  * A writer with a clearance (coord/stages/clearance.h) under simulation. It streams small commits, while a rival commits too,
- * holds a gate, or dies with a confirmed intent. Any of them may be stopped or killed at any call, and the power may fail.
+ * holds a gate, or dies with a confirmed intent. Any of them may be stopped or killed at any call, and the power or a write may fail.
  * Clearances do not expire here, so only an announcement can end one.
  *
  * SLUICE_SIM_FIRST and SLUICE_SIM_HISTORIES choose the seeds.
@@ -13,6 +13,7 @@
 #include "store/state/init.h"
 #include "tests/coord/toy.h"
 #include "tests/support/test.h"
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,7 @@
 #define MS         INT64_C(1000000)
 
 enum { WRITER, RIVAL, ACTORS };
-typedef enum fault { NONE, DEATH, STOP, POWER, FAULTS } fault;
+typedef enum fault { NONE, DEATH, STOP, POWER, WRITE_ERROR, FAULTS } fault;
 typedef enum rival_act { COMMIT, HOLD_GATE, ORPHAN_INTENT, RIVAL_ACT_KINDS } rival_act;
 
 typedef struct history {
@@ -33,12 +34,12 @@ typedef struct history {
     fibers *fibers;
     st_graph *graphs[ACTORS];
     sluice_truth committed[KEYS];
-    bool dies_when_armed;
-    int64_t orphan;      /* the key of a dead owner's confirmed intent; -1: none */
-    unsigned gatings;    /* odd while the rival holds the gate */
-    bool has_checked;    /* the writer has passed stage A's checks in this write */
-    unsigned cleared;    /* commits without them */
-    bool is_undisturbed; /* no fault strikes, because the test itself is using the disk */
+    bool is_armed, dies_when_armed; /* the rival */
+    int64_t orphan;                 /* the key of a dead owner's confirmed intent; -1: none */
+    unsigned gatings;               /* odd while the rival holds the gate */
+    bool has_checked;               /* the writer has passed stage A's checks in this write */
+    unsigned cleared;               /* commits without them */
+    bool is_undisturbed;            /* no fault strikes, because the test itself is using the disk */
 } history;
 
 #define REQUIRE(condition)                                                                                             \
@@ -72,23 +73,35 @@ static void on_call(void *context, pf_volume *volume, bool changes, const char *
         pause_for(run, 300 * MS);
     else if (run->fault == POWER)
         pf_sim_power_loss(run->disk, PF_SIM_RANDOM);
+    else if (run->fault == WRITE_ERROR)
+        pf_sim_fail_at(volume, 1, below(2) ? EIO : ENOSPC, 1);
 }
 
+static void kill_if_armed(history *run)
+{
+    if (!run->is_armed || !run->dies_when_armed || pf_sim_is_dead(st_graph_volume(run->graphs[RIVAL])))
+        return;
+    pf_sim_kill(st_graph_volume(run->graphs[RIVAL]));
+    run->dies_when_armed = false;
+}
+
+/* The rival pauses around its intent's frame, so that the writer tries to renew its clearance meanwhile. It dies after that
+ * pause, or just before such a renewal. */
 static void on_point(void *context, pf_failpoint point)
 {
     history *run = context;
-    const uint32_t actor = fibers_current(run->fibers);
-    if (actor == WRITER) {
+    if (fibers_current(run->fibers) == WRITER) {
         run->has_checked |= point == PF_FP_BARRIER_BEFORE;
+        if (point == PF_FP_PUBLISH_AFTER_MARK && below(2) == 0)
+            kill_if_armed(run);
         return;
     }
-    if (point == PF_FP_ARM_AFTER_SIDE_FILE ||
-        point == PF_FP_ARM_AFTER) /* so the writer renews its clearance meanwhile */
-        pause_for(run, below(30) * MS);
-    if (point == PF_FP_ARM_AFTER && run->dies_when_armed && !pf_sim_is_dead(st_graph_volume(run->graphs[RIVAL]))) {
-        pf_sim_kill(st_graph_volume(run->graphs[RIVAL]));
-        run->dies_when_armed = false;
-    }
+    if (point != PF_FP_ARM_AFTER_SIDE_FILE && point != PF_FP_ARM_AFTER)
+        return;
+    run->is_armed = point == PF_FP_ARM_AFTER;
+    pause_for(run, below(30) * MS);
+    kill_if_armed(run);
+    run->is_armed = false;
 }
 
 static bool on_wait(void *context, pf_deadline deadline)
@@ -146,9 +159,10 @@ static bool insert(history *run, st_graph *graph, uint32_t key)
     const sluice_status status =
         co_mutate_text(graph, &(co_mutate_options){0}, &executor, text, (size_t)length, &result, NULL);
     const bool has_died = pf_sim_is_dead(st_graph_volume(graph));
-    REQUIRE(status == SLUICE_OK || has_died);
-    run->committed[key] = has_died ? SLUICE_UNKNOWN : SLUICE_TRUE;
-    return !has_died;
+    const bool is_acknowledged = status == SLUICE_OK && !has_died;
+    REQUIRE(is_acknowledged || has_died || run->fault == WRITE_ERROR);
+    run->committed[key] = is_acknowledged ? SLUICE_TRUE : SLUICE_UNKNOWN;
+    return is_acknowledged;
 }
 
 static bool has_key(history *run, const char *type, int64_t key)
