@@ -6,9 +6,9 @@
 #include <string.h>
 #include <uuid/uuid.h>
 
-static pf_id stamp(pf_id id)
+static pf_id stamp(pf_id id, int64_t time_us)
 {
-    uint64_t milliseconds = (uint64_t)(pf_wall_us() / 1000);
+    uint64_t milliseconds = (uint64_t)(time_us / 1000);
     for (unsigned i = 0; i < 6; i++)
         id.bytes[i] = (uint8_t)(milliseconds >> (40 - 8 * i));
     id.bytes[6] = (uint8_t)((id.bytes[6] & 0x0F) | 0x70); /* version 7 */
@@ -20,7 +20,7 @@ pf_id pf_id_new(void)
 {
     pf_id id;
     pf_random_bytes(id.bytes, sizeof id.bytes);
-    return stamp(id);
+    return stamp(id, pf_wall_us());
 }
 
 pf_id pf_id_from_pool(pf_id_pool *pool)
@@ -29,7 +29,7 @@ pf_id pf_id_from_pool(pf_id_pool *pool)
         pf_random_bytes(pool->random, sizeof pool->random);
         pool->left = sizeof pool->random / sizeof *pool->random;
     }
-    return stamp(pool->random[--pool->left]);
+    return stamp(pool->random[--pool->left], pf_wall_us());
 }
 
 pf_id pf_id_tag_generated(pf_id id)
@@ -44,6 +44,11 @@ pf_id pf_id_tag_generated(pf_id id)
 pf_id pf_id_new_operation(void)
 {
     return pf_id_tag_generated(pf_id_new());
+}
+
+pf_id pf_id_new_operation_at(int64_t time_us)
+{
+    return pf_id_tag_generated(stamp(pf_id_new(), time_us));
 }
 
 bool pf_id_is_generated(const pf_id *id)

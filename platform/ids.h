@@ -24,7 +24,8 @@ pf_id pf_id_from_pool(pf_id_pool *pool);
 /* Turns a new id into an operation id that shows that Sluice has generated it. Its text is ????????-????-751c-?e1d-*. A
  * random UUIDv7 has that tag with a chance of 2^-24. python/sluice/_operation.py makes the same ids. */
 pf_id pf_id_tag_generated(pf_id id);
-pf_id pf_id_new_operation(void); /* pf_id_new with that tag */
+pf_id pf_id_new_operation(void);               /* pf_id_new with that tag */
+pf_id pf_id_new_operation_at(int64_t time_us); /* the same with this time instead of the present one */
 bool pf_id_is_generated(const pf_id *id);
 void pf_id_text(const pf_id *id, char ret_text[PF_ID_TEXT]);
 bool pf_id_parse(const char *text, pf_id *ret_id); /* any RFC 4122 text form of 36 characters, any case */

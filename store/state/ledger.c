@@ -1,4 +1,4 @@
-/* Reads the ledger of chosen operation ids, and puts a new one into a state (store/state/ledger.h). */
+/* Reads the ledger of lasting operation ids, and puts a new one into a state (store/state/ledger.h). */
 #include "store/state/ledger.h"
 #include "platform/array.h"
 #include "platform/check.h"

@@ -1,6 +1,6 @@
 /*
- * The ledger remembers every operation id that a caller has chosen on a branch, for as long as the branch lives. Generated
- * ids (pf_id_is_generated) are not in it.
+ * The ledger remembers every lasting operation id (store/state/receipt_window.h) of a branch, for as long as the branch lives.
+ * Those are the ids that a caller has chosen, and the generated ones that are dated after their commit.
  *
  * It consists of runs (store/fragment/run.h) of the table ST_LEDGER_TABLE. An operation has two entries, and the position
  * of both is the generation of its commit: one under a hash of its id, and one under a hash of its id and request. The list
@@ -11,7 +11,7 @@
  * that records all ids of the closed segments.
  *
  * Invariants:
- *   1. The ledger has the chosen ids of all generations up to `through`, and `through` only grows.
+ *   1. The ledger has the lasting ids of all generations up to `through`, and `through` only grows.
  *   2. gc keeps the metadata of each generation from the first unrecorded one on, so a lookup can find those ids there.
  *   3. A new branch starts without a ledger.
  *

@@ -1,5 +1,5 @@
 /*
- * Stages the fold that adds chosen operation ids to the ledger (store/state/ledger.h).
+ * Stages the fold that adds lasting operation ids to the ledger (store/state/ledger.h).
  *
  * Runs are merged by size. A run's level is the logarithm of its entries to the base FAN, and the FAN-th run of a level
  * absorbs the others. So an id is written once for each level, and a lookup probes fewer than FAN runs of each.

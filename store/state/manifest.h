@@ -61,10 +61,11 @@ typedef struct st_fork { /* where a branch began; incarnation 0: main, from noth
 
 #define ST_FORKS_MAX 65536u /* branches on the way back to main: bounds walks over hostile records */
 
-typedef struct st_unrecorded { /* the chosen ids of closed segments that the ledger may lack (store/state/ledger.h) */
+typedef struct st_unrecorded { /* the lasting ids of closed segments that the ledger may lack (store/state/ledger.h) */
     uint64_t first;            /* the generation of the oldest; 0: there is none */
     int64_t due_us;            /* when the receipt table may drop it for its age; 0: it may have left the table */
     int64_t forgotten_us;      /* an earlier release may have forgotten the commits up to this time; 0: none */
+    int64_t ahead_us;          /* the latest time in any lasting generated id, even a recorded one; 0: there is none */
 } st_unrecorded;
 
 typedef struct st_opening {

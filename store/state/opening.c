@@ -101,6 +101,7 @@ static const st_field manifest_fields[] = {
     ST_FIELD_CHECK(check_unrecorded),
     ST_FIELD_TIME(manifest, opening.unrecorded.due_us, "due", .presence = ST_OPTIONAL),
     ST_FIELD_TIME(manifest, opening.unrecorded.forgotten_us, "forgotten", .presence = ST_OPTIONAL),
+    ST_FIELD_TIME(manifest, opening.unrecorded.ahead_us, "ahead", .presence = ST_OPTIONAL),
     ST_FIELD_INLINE(manifest, attachments, st_attachments_fields),
     {0},
 };

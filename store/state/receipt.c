@@ -2,7 +2,7 @@
  * Receipts: the commits themselves. A look-up goes through the records of the active segment, newest first, then
  * the table that its opening record carries of the segments before: so it costs the same however long the history is.
  * Nearly every operation is a new one, and a filter that the handle keeps up with the log says so without reading.
- * Receipts that have left the table are sought in closed segments (receipt_window.h), and chosen ids in the ledger (ledger.h).
+ * Receipts that have left the table are sought in closed segments (receipt_window.h), and lasting ids in the ledger (ledger.h).
  */
 #include "platform/check.h"
 #include "platform/clock.h"
@@ -190,15 +190,15 @@ static sluice_status walk_unrecorded(st_graph *graph, st_log *log, st_unrecorded
  * those of the generations behind it. It goes on into later segments, whose tables hold no others, while all of these
  * generations must still have their receipts. */
 typedef struct operation_filter {
-    uint64_t incarnation, segment; /* segment 0: of none */
-    uint64_t base, number;         /* it has generations (base, number], */
-    pf_sha256 digest;              /* the last of them with this digest */
-    int64_t floor_us;              /* of the table */
-    int64_t base_us;               /* the time of `base` */
-    uint64_t added;                /* operations since */
-    uint64_t released;             /* the notes up to this generation */
-    int64_t forgotten_us;          /* as in st_unrecorded */
-    bool has_unrecorded;           /* false until a chosen id is looked up, since only those need the closed segments */
+    uint64_t incarnation, segment;  /* segment 0: of none */
+    uint64_t base, number;          /* it has generations (base, number], */
+    pf_sha256 digest;               /* the last of them with this digest */
+    int64_t floor_us;               /* of the table */
+    int64_t base_us;                /* the time of `base` */
+    uint64_t added;                 /* operations since */
+    uint64_t released;              /* the notes up to this generation */
+    int64_t forgotten_us, ahead_us; /* as in st_unrecorded */
+    bool has_unrecorded;            /* false until an id that may be lasting is looked up, since no other needs them */
     uint8_t bits[FILTER_BITS / 8];
 } operation_filter;
 
@@ -231,7 +231,7 @@ static sluice_status filter_add_receipt(void *filter, const st_receipt *receipt,
     return SLUICE_OK;
 }
 
-static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_log *log, bool is_chosen,
+static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_log *log, const pf_id *operation,
                                   sluice_error *err)
 {
     st_receipt_table table = {0};
@@ -247,8 +247,9 @@ static sluice_status filter_begin(operation_filter *filter, st_graph *graph, st_
         filter_add(filter, &table.items[i].operation);
     filter->base_us = opening.head_time_us;
     filter->forgotten_us = opening.unrecorded.forgotten_us;
-    filter->has_unrecorded = is_chosen;
-    if (is_chosen)
+    filter->ahead_us = opening.unrecorded.ahead_us;
+    filter->has_unrecorded = st_may_be_lasting(operation, filter->ahead_us);
+    if (filter->has_unrecorded)
         status = walk_unrecorded(graph, log, opening.unrecorded, NULL, filter_add_receipt, filter, err);
     filter->added = 0;
     filter->incarnation = 0;
@@ -329,12 +330,12 @@ static sluice_status filter_of(st_graph *graph, st_log *log, const pf_id *operat
         *filter = calloc(1, sizeof(**filter));
     if (!*filter)
         return pf_fail_memory(err);
-    const bool is_chosen = !pf_id_is_generated(operation);
-    const bool good = filter_is_of(*filter, log) && ((*filter)->has_unrecorded || !is_chosen);
+    const bool needs_unrecorded = st_may_be_lasting(operation, (*filter)->ahead_us);
+    const bool good = filter_is_of(*filter, log) && ((*filter)->has_unrecorded || !needs_unrecorded);
     if (good)
         PF_TRY(filter_follow(*filter, graph, log, err));
     if (!good || !filter_knows_floor(*filter, log, operation)) {
-        PF_TRY(filter_begin(*filter, graph, log, is_chosen, err));
+        PF_TRY(filter_begin(*filter, graph, log, operation, err));
         PF_TRY(filter_follow(*filter, graph, log, err));
     }
     if ((*filter)->released != st_log_base(log))
@@ -401,7 +402,7 @@ static sluice_status look_up(st_graph *graph, st_log *log, const pf_id *operatio
         status = look_in_record(log, number, operation, ret_found, ret_receipt, err);
     if (status == SLUICE_OK)
         look_in_table(&table, operation, ret_found, ret_receipt);
-    if (status == SLUICE_OK && !*ret_found && !pf_id_is_generated(operation)) {
+    if (status == SLUICE_OK && !*ret_found && st_may_be_lasting(operation, opening.unrecorded.ahead_us)) {
         status = walk_unrecorded(graph, log, opening.unrecorded, operation, take_receipt, ret_receipt, err);
         *ret_found = ret_receipt->generation != 0;
     }
@@ -468,14 +469,14 @@ static sluice_status find_once(st_graph *graph, st_log *log, const pf_id *operat
     PF_ALWAYS(filter);
     if (filter_may_have(filter, operation))
         PF_TRY(look_up(graph, log, operation, ret_found, ret_receipt, err));
-    if (*ret_found)
+    if (*ret_found || filter->floor_us == INT64_MIN)
         return SLUICE_OK;
     if (pf_id_is_generated(operation))
-        return look_in_window(log, filter->floor_us, operation, ret_found, ret_receipt, err);
-    if (filter->floor_us == INT64_MIN)
+        PF_TRY(look_in_window(log, filter->floor_us, operation, ret_found, ret_receipt, err));
+    else if (filter->forgotten_us != 0 && pf_id_has_time(operation))
+        ret_receipt->expired = pf_id_time_ms(operation) <= filter->forgotten_us / 1000;
+    if (*ret_found || !st_may_be_lasting(operation, filter->ahead_us))
         return SLUICE_OK;
-    ret_receipt->expired = filter->forgotten_us != 0 && pf_id_has_time(operation) &&
-                           pf_id_time_ms(operation) <= filter->forgotten_us / 1000;
     return look_in_ledger(graph, log, operation, ret_found, ret_receipt, err);
 }
 

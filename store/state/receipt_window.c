@@ -51,28 +51,44 @@ bool st_manifest_next_operation(const st_record *record, size_t *offset, pf_id *
     return false;
 }
 
+static bool is_lasting(const st_receipt *receipt)
+{
+    if (pf_id_is_generated(&receipt->operation))
+        return pf_id_time_ms(&receipt->operation) * 1000 > receipt->time_us;
+    return !pf_id_is_nil(&receipt->operation);
+}
+
+bool st_may_be_lasting(const pf_id *operation, int64_t ahead_us)
+{
+    if (pf_id_is_generated(operation))
+        return pf_id_time_ms(operation) * 1000 <= ahead_us;
+    return !pf_id_is_nil(operation);
+}
+
 /* ---- walking back ---- */
 
 typedef struct walk {
     int64_t since_us;       /* covers the commits from this time on */
     uint64_t after;         /* in generations after this one */
-    const pf_id *operation; /* NULL: it seeks all chosen ids */
+    const pf_id *operation; /* NULL: it seeks all lasting ids */
     st_receipt_fn *each;
     void *context;
-    bool found;    /* `operation` */
-    uint64_t next; /* the newest generation that may be unvisited; 0: done */
+    int64_t ahead_us; /* as in st_unrecorded */
+    bool found;       /* `operation` */
+    uint64_t next;    /* the newest generation that may be unvisited; 0: done */
 } walk;
 
-static bool is_sought(const walk *at, const pf_id *operation)
+static bool may_be_sought(const walk *at, const pf_id *operation)
 {
     if (at->operation)
         return pf_id_equal(operation, at->operation);
-    return !pf_id_is_nil(operation) && !pf_id_is_generated(operation);
+    return st_may_be_lasting(operation, at->ahead_us);
 }
 
 static sluice_status visit(walk *at, const st_receipt *receipt, sluice_error *err)
 {
-    if (!is_sought(at, &receipt->operation))
+    const bool is_sought = at->operation ? pf_id_equal(&receipt->operation, at->operation) : is_lasting(receipt);
+    if (!is_sought)
         return SLUICE_OK;
     at->found = at->operation != NULL;
     return at->each(at->context, receipt, err);
@@ -102,11 +118,11 @@ done:
     return status;
 }
 
-static bool has_sought_operation(const walk *at, const st_record *record)
+static bool may_have_sought_operation(const walk *at, const st_record *record)
 {
     pf_id operation;
     for (size_t offset = 0; st_manifest_next_operation(record, &offset, &operation);)
-        if (is_sought(at, &operation))
+        if (may_be_sought(at, &operation))
             return true;
     return false;
 }
@@ -116,7 +132,7 @@ static sluice_status visit_generation(walk *at, st_log *log, uint64_t number, sl
     st_record record = {0};
     st_generation generation = {0};
     sluice_status status = st_log_read_lineage(log, number, &record, err);
-    if (status == SLUICE_OK && has_sought_operation(at, &record))
+    if (status == SLUICE_OK && may_have_sought_operation(at, &record))
         status = st_generation_decode(&record, &generation, err);
     for (uint32_t i = 0; status == SLUICE_OK && i < generation.commit_count; i++) {
         const st_receipt receipt = st_receipt_of(&generation, i);
@@ -156,7 +172,8 @@ sluice_status st_unrecorded_walk(st_log *log, const st_unrecorded *unrecorded, c
 {
     if (unrecorded->first == 0)
         return SLUICE_OK;
-    return walk_back(&(walk){INT64_MIN, unrecorded->first - 1, operation, each, .context = context}, log, err);
+    walk at = {INT64_MIN, unrecorded->first - 1, operation, each, context, .ahead_us = unrecorded->ahead_us};
+    return walk_back(&at, log, err);
 }
 
 sluice_status st_unrecorded_inherit(st_unrecorded *unrecorded, st_log *log, const st_receipt_table *table,
@@ -192,7 +209,7 @@ sluice_status st_unrecorded_subtract(st_unrecorded *unrecorded, const st_log *lo
         return SLUICE_OK;
     PF_TRY(read_through(view, &through, err));
     if (through >= st_log_base(log))
-        *unrecorded = (st_unrecorded){.forgotten_us = unrecorded->forgotten_us};
+        *unrecorded = (st_unrecorded){.forgotten_us = unrecorded->forgotten_us, .ahead_us = unrecorded->ahead_us};
     else if (through >= unrecorded->first)
         unrecorded->first = through + 1;
     return SLUICE_OK;
@@ -205,9 +222,13 @@ sluice_status st_unrecorded_advance(st_unrecorded *unrecorded, const st_log *log
 
     PF_TRY(st_unrecorded_subtract(unrecorded, log, head, err));
     PF_TRY(read_through(head, &through, err));
-    for (uint32_t i = 0; i < table->count && unrecorded->first == 0; i++) {
+    for (uint32_t i = 0; i < table->count; i++) {
         const st_receipt *receipt = &table->items[i];
-        if (receipt->generation > through && !pf_id_is_generated(&receipt->operation)) {
+        if (!is_lasting(receipt))
+            continue;
+        if (!st_may_be_lasting(&receipt->operation, unrecorded->ahead_us))
+            unrecorded->ahead_us = pf_id_time_ms(&receipt->operation) * 1000;
+        if (unrecorded->first == 0 && receipt->generation > through) {
             unrecorded->first = receipt->generation;
             unrecorded->due_us = 0;
             if (receipt->time_us <= INT64_MAX - ST_RECEIPTS_AGE_US)

@@ -4,7 +4,9 @@
  *
  *   - A generated id is found for an hour, which is the *window*. Its time says how far back its commit can be, so a
  *     fresh one needs no search.
- *   - A chosen id is found there for as long as it is unrecorded (store/state/ledger.h).
+ *   - A *lasting* id is found there for as long as it is unrecorded (store/state/ledger.h). An id is lasting if it has no
+ *     time that bounds that search: either a caller has chosen it, or it is dated after its own commit, because a clock
+ *     that runs ahead has generated it.
  */
 #ifndef STORE_STATE_RECEIPT_WINDOW_H
 #define STORE_STATE_RECEIPT_WINDOW_H
@@ -16,6 +18,9 @@
 st_receipt st_receipt_of(const st_generation *generation, uint32_t index);
 /* Iterates over a generation's operation ids without decoding its manifest. Begin with *offset 0. */
 bool st_manifest_next_operation(const st_record *record, size_t *offset, pf_id *ret_operation);
+
+/* Can a closed segment have this id as a lasting one? `ahead_us` is that of st_unrecorded. */
+bool st_may_be_lasting(const pf_id *operation, int64_t ahead_us);
 
 /* A walk may report a receipt more than once. */
 typedef sluice_status st_receipt_fn(void *context, const st_receipt *receipt, sluice_error *err);

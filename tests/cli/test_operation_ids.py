@@ -7,6 +7,8 @@ import pathlib
 import signal
 import subprocess
 import sys
+import time
+from unittest import mock
 
 from support.clock import ClockTest
 from support.program import Result, main
@@ -132,6 +134,28 @@ except sluice.SluiceError as error:
         self.done("query", "G", PAY, "--op-id", new_operation_id())
         self.expire_receipts()
         self.assertEqual((self.record().code, self.runs()), (0, []))
+
+    def test_an_id_from_a_clock_that_is_ahead_is_never_applied_twice(self) -> None:
+        with mock.patch("time.time_ns", return_value=time.time_ns() + 60 * 10**9):
+            pay = ("query", "G", PAY, "--op-id", new_operation_id())
+        self.done(*pay)
+        self.expire_receipts()
+        self.expect_receipt(*pay)
+        self.assertEqual((self.record().code, len(self.runs())), (0, 1))
+        self.expect_receipt(*pay)
+        self.drop_metadata()
+        self.expect_refusal(True, *pay)
+        self.assertEqual(self.done("get", "G", "P", "1", "--json").document["n"], 100)
+
+    def test_a_replica_records_no_id_of_the_commits_that_it_receives(self) -> None:
+        self.done("clone", "G", "R", "--replica")
+        self.done("query", "G", PAY)
+        self.clock.skip(60)
+        self.done("pull", "R")
+        for _ in range(2):
+            self.expire_receipts()
+            self.done("pull", "R")
+        self.assertEqual(self.runs("R"), [])
 
     def test_a_killed_fold_forgets_nothing(self) -> None:
         self.done("query", "G", PAY, "--op-id", "payment")

@@ -12,12 +12,14 @@ from support.clock import Clock
 from support.trees import extract
 
 WRITE = "query ledger --op-id write-{0} -- CREATE (:P {{id: {0}}})"
+AHEAD = "query ledger --op-id 03bb2cc3-d800-751c-8e1d-000000000001 -- CREATE (:P {id: 104})"  # generated in 2100
 # "=" records the output's values, "~" its shape. The writes are retries, so the scan has each row once.
 COMMANDS = f"""~ verify ledger
 ~ {WRITE.format(100)}
 ~ {WRITE.format(101)}
 ~ {WRITE.format(102)}
 ~ {WRITE.format(103)}
+~ {AHEAD}
 = scan ledger P
 ~ gc ledger --keep 1
 ~ verify ledger"""
@@ -34,6 +36,7 @@ class Freezer(Session):  # type: ignore[misc]
         os.rename(self.path("dropped"), self.path("ledger"))
         clock = Clock(self.path("clock"))
         self.environment = {**self.environment, **clock.environment}
+        self.succeed(AHEAD)
         for key in range(100, 104):
             clock.skip(100 * 86400)
             self.succeed(WRITE.format(key))

@@ -18,6 +18,7 @@ typedef struct scene {
     graph_fixture fixture;
     pf_id operations[2 * GROUPS * GROUP]; /* odd ones are chosen */
     unsigned count;
+    int64_t lead_us; /* by which the clock that generates the ids is ahead */
 } scene;
 
 static pf_id untimed(uint32_t number)
@@ -44,6 +45,8 @@ static void commit_groups(scene *at, unsigned groups)
             fixture_delta(&at->fixture, &members[k]);
             if (at->count % 2)
                 members[k].commit.operation = untimed(at->count);
+            else if (at->lead_us != 0)
+                members[k].commit.operation = pf_id_new_operation_at(pf_wall_us() + at->lead_us);
             at->operations[at->count] = members[k].commit.operation;
         }
         ASSERT_OK(fixture_publish(&at->fixture, deltas, GROUP, &err));
@@ -179,9 +182,41 @@ static void the_window_of_an_earlier_release_goes_into_the_ledger(void **state)
     graph_fixture_free(&at.fixture);
 }
 
+/* Only the first commits have such ids, so later ones must still expire, and fresh ones must cost no read. */
+static void an_id_from_a_clock_that_is_ahead_is_found_for_good(void **state)
+{
+    (void)state;
+    static scene at;
+    st_receipt receipt;
+    graph_fixture_make(&at.fixture, 21);
+    at.lead_us = 60'000'000;
+    commit_groups(&at, 1);
+    at.lead_us = 0;
+    commit_groups(&at, GROUPS);
+    expect_receipts(&at, 0);
+
+    remove_closed_segments(&at);
+    graph_fixture_reopen(&at.fixture);
+    expect_receipts(&at, 0);
+
+    advance_minutes(120);
+    record_ids(&at);
+    commit_groups(&at, GROUPS / 2);
+    graph_fixture_reopen(&at.fixture);
+    assert_true(find(&at, at.operations[0], &receipt) && !receipt.expired);
+    assert_true(!find(&at, at.operations[GROUP], &receipt) && receipt.expired);
+
+    pf_volume *volume = st_graph_volume(at.fixture.graph);
+    pf_volume_counters_reset(volume);
+    assert_false(find(&at, pf_id_new_operation(), &receipt) || receipt.expired);
+    assert_int_equal(pf_volume_counters(volume)->bytes_read, 0);
+    graph_fixture_free(&at.fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(every_id_is_found_for_an_hour),
+                                       cmocka_unit_test(an_id_from_a_clock_that_is_ahead_is_found_for_good),
                                        cmocka_unit_test(the_window_of_an_earlier_release_goes_into_the_ledger)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
