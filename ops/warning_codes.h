@@ -45,7 +45,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(SPELLING_LOST, "spelling-lost", UNITED, "Different texts, such as 1.1 and 1.10, may become one number.") \
     X(VALUE_CONVERTED, "value-converted", ADVICE, "A value is stored exactly, but not in the spelling of its file.") \
     X(VALUE_ROUNDED, "value-rounded", MISREAD, "A value is rounded, or looks as if another program has rounded it.") \
-    X(WORD_AS_NULL, "word-as-null", MISREAD, "A word such as NA is null in one column of a file, and text in another.") \
+    X(WORD_AS_NULL, "word-as-null", MISREAD, "A word such as NA or unknown would be stored as text, but may mean null.") \
     X(POINT_AS_MAP, "point-as-map", MISREAD, "A point is stored as a map.") \
     X(VALUE_UNFIT, "value-unfit", MISREAD, "A value does not fit its declared type.") \
     /* Names and identities */ \

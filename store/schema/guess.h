@@ -4,8 +4,8 @@
  *   | a guessed property of | means                                                                                   |
  *   | numbers               | 007 is refused, since it may be a code. So is 1.10, if the first file had 1.1 or 950;   |
  *   |                       | and 1.1, if it had 1.10. So are amounts with another unit than its first file's, like $ |
- *   | text                  | NULL and \N without quotes are null. If the first file had only a word such as NA, a    |
- *   |                       | column of numbers or dates is refused                                                   |
+ *   | text                  | NULL and \N without quotes are null. If the first file had only words such as NA or     |
+ *   |                       | unknown, a column of numbers or dates is refused                                        |
  *
  * A property that a user has declared, or that an earlier release has made, has no guess. A guess is no step of an evolution
  * (evolve.h): a property keeps it while it keeps its type, and loses it when a schema file changes that.
@@ -19,7 +19,7 @@
 #define ST_GUESS_UNITS   0xFC00u /* numbers: bit ST_FIRST_UNIT + n means that they had unit n (value_formats.h) */
 #define ST_FIRST_UNIT    10u
 #define ST_GUESSED       0x200u
-#define ST_GUESS_WORDS   0x100u /* text: the file had only words that are null among numbers */
+#define ST_GUESS_WORDS   0x100u /* text: the file had only words that may mean null */
 #define ST_GUESS_ZEROS   0x80u  /* floats: a number of the file has lost a trailing zero */
 #define ST_MANY_DECIMALS 6u     /* this bit stands for more, too */
 

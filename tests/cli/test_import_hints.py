@@ -285,7 +285,7 @@ class ImportHints(ProgramTest):
         placeholders = ["Ida,Rome,tbd,tbd", "Utah,Provo,(D),(X)", "Top,Bern,unlimited,custom"]
         for number, line in enumerate(["Ida Berg,,,", "Total,Paris,4,1.5", *placeholders]):
             self.save_around(line, 3000)
-            self.done("import", f"G{number}", "t.csv")
+            self.done("import", f"G{number}", "t.csv", "--allow", "word-as-null")
             self.assertEqual(self.count_rows(f"G{number}"), 6001)
 
     def test_an_empty_line_counts_at_the_start_of_a_chunk(self):

@@ -35,11 +35,16 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
     (",", ["555 123 456", "555 123 457"], ["555 123 456", "555 123 457"]),
     (",", ["2024.1.5", "2024.01.05"], ["2024.1.5", "2024.01.05"]),
     (",", ["Up", "42"], ["Up", "42"]),
+    (",", ["unknown", "Up", "42"], ["unknown", "Up", "42"]),
+    (",", ["unknown", "12a", "42"], ["unknown", "12a", "42"]),
+    (",", ["unknown", "unknown"], ["unknown", "unknown"]),
     (",", ["02134", "10115"], ["02134", "10115"]),
     (",", ["47.30", "1.25"], [47.3, 1.25]),
 ]
 REFUSED = [  # the delimiter, the cells, and the cause
     (",", ["1.1", "1.10"], "trailing zeros"),
+    (",", ["9", "unknown", "40"], "--null unknown"),
+    (",", ["TBD", "2026-01-31", "missing"], "--null TBD"),
     (",", ["1412.6980", "1501.01230"], "trailing zeros"),
     (",", ["12345678901234567.89"], "more digits"),
     (",", ["4.00638E+12", "4006381333931"], "a spreadsheet has rounded"),
@@ -285,6 +290,22 @@ class Values(ProgramTest):  # type: ignore[misc]
         self.done("import", "G", "P.csv", "--null", "Indef.", "--null", "tbd")
         self.done("import", "G", "P.csv", "--mode", "sync")
         self.assertEqual(self.values(), [1, None, None])
+
+    def test_a_placeholder_makes_no_text_of_later_numbers(self) -> None:
+        self.save(["unknown"])
+        for words in self.first_writes():
+            self.done(*words)
+        for cells in ["9", "40"], ["unknown", "9", "40"]:
+            self.save(cells)
+            for words in ["import", "I1", "P.csv"], ["load", "I1", "P=P.csv"], ["load", "L1", ":P=P.csv"]:
+                with self.subTest(words=words, cells=cells):
+                    self.assertIn("word-as-null", self.refused(4, *words, "--mode", "overwrite").err)
+        self.assertEqual(self.values("I1") + self.values("L1"), ["unknown", "unknown"])
+        for cells, flags in (["Up", "42"], []), (["9", "40"], ["--type", "P.v=string"]):
+            self.save(cells)
+            for words in ["import", "I1", "P.csv"], ["load", "I1", "P=P.csv"], ["load", "L1", ":P=P.csv"]:
+                self.done(*words, "--mode", "overwrite", *flags)
+                self.assertEqual(self.values(words[1]), cells)
 
     def test_a_file_that_quotes_every_field_has_quoted_nulls(self) -> None:
         for text, wanted in ('"id","v"\n"1",""\n"2","x"\n', [None, "x"]), ('"id","v"\n"1",""\n"2",\n', ["", None]):

@@ -74,7 +74,7 @@ class Doubts(ProgramTest):
         self.assertEqual(self.ask("MATCH (q:Q) RETURN count(*)"), [102])
 
     def test_a_property_with_only_text_stays_text(self) -> None:
-        self.warnings("id,age\n1,unknown\n")
+        self.warnings("id,age\n1,old\n")
         self.assertEqual(self.warnings("id,age\n2,2\n", "id,age\n3,3\n"), [])
         self.assertEqual(self.ask("MATCH (p {id: 3}) RETURN p.age"), ["3"])
         self.assertEqual(self.warnings("id,age\n8,8\n", flags="--type P.age=int64"), [])

@@ -1,6 +1,6 @@
 /*
  * Numbers and dates that would be stored as text, only because earlier files did not show the type of their property: they had no value
- * for it, or a single word such as NA (store/schema/guess.h).
+ * for it, or only words such as NA or unknown (store/schema/guess.h).
  *
  * An import finds those in its survey. A load by type has none, so it reads the columns of such properties first. Workers look for a
  * value, since most empty columns stay empty. The caller then reads each column that has one, until it has shown some other text.
@@ -115,7 +115,7 @@ static sluice_status add_cell(void *context, imp_table *table, sluice_error *err
     (void)err;
     if (!table->fault)
         imp_values_add(survey->job, &survey->values, table, &table->cells[survey->column]);
-    table->stop = survey->values.has_word;
+    table->stop = survey->values.has_meaningful_word;
     return SLUICE_OK;
 }
 

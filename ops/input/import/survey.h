@@ -60,14 +60,15 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
         unsigned unnatural;
         imp_digits digits;
     } marked[IMP_MARKS];
-    uint64_t unfit_dates;    /* the formats that some value rules out */
-    uint32_t lengths;        /* of the values with a digit: bit n for n bytes, modulo 32 */
-    unsigned signs;          /* bits by imp_sign */
-    unsigned units;          /* bits by imp_units, and IMP_NO_UNIT for a number other than zero without one */
-    bool dates_differ;       /* two formats read some value differently */
-    bool has_marks;          /* some number has a point or a comma */
-    bool has_other_spelling; /* some text has a digit, but is no number or date in the standard form */
-    bool has_word;           /* some text has no digit */
+    uint64_t unfit_dates;     /* the formats that some value rules out */
+    uint32_t lengths;         /* of the values with a digit: bit n for n bytes, modulo 32 */
+    unsigned signs;           /* bits by imp_sign */
+    unsigned units;           /* bits by imp_units, and IMP_NO_UNIT for a number other than zero without one */
+    bool dates_differ;        /* two formats read some value differently */
+    bool has_marks;           /* some number has a point or a comma */
+    bool has_other_spelling;  /* some text has a digit, but is no number or date in the standard form */
+    bool has_word;            /* some text has no digit */
+    bool has_meaningful_word; /* and is no placeholder for a missing value, such as unknown */
 
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
 

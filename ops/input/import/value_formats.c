@@ -123,12 +123,25 @@ static bool has_only_words(const imp_values *values)
     return values->null_words >= values->count && values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE);
 }
 
+bool imp_has_only_placeholders(const imp_values *values)
+{
+    return values->has_word && !values->has_meaningful_word && !values->has_other_spelling;
+}
+
+/* Do placeholders make text of numbers or dates? Only those without quotes count, because --null reads no others. */
+static bool is_text_by_placeholders(const imp_values *values)
+{
+    return values->typed > 0 && values->kinds == BIT(WK_CELL_BARE) && imp_has_only_placeholders(values);
+}
+
 st_guess imp_make_guess(st_type type, const imp_values *values)
 {
     const imp_digits *digits = &values->digits;
 
-    if (type == ST_STRING)
-        return has_only_words(values) ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
+    if (type == ST_STRING) {
+        const bool may_be_empty = has_only_words(values) || (values->typed == 0 && imp_has_only_placeholders(values));
+        return may_be_empty ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
+    }
     /* Zeros among unequal decimals were allowed, so they tell no values apart. */
     const bool has_even_zeros = digits->changes & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1;
     const unsigned zeros = type == ST_FLOAT64 && has_even_zeros ? ST_GUESS_ZEROS : 0;
@@ -553,14 +566,12 @@ imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table,
     return (imp_finding_note){OP_WARN_VALUE_UNFIT, imp_format(job, "%s: %s; %s", table->given.path, text, hint)};
 }
 
-static imp_finding_note doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                    uint32_t words, const char *cause)
+static imp_finding_note doubt_word(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                   const char *word, const char *cause)
 {
     char quoted[PF_WORD_BYTES];
+    const char *flags = "";
 
-    if (!words)
-        return (imp_finding_note){0};
-    const char *word = wk_first_null_word(words), *flags = "";
     for (const char *at = table->dialect.null_token; at; at = at[0] ? at + 1 : NULL) { /* the flag replaces them */
         const int length = (int)strcspn(at, "\n");
         flags = imp_format(job, "%s --null %s", flags, pf_word(quoted, imp_format(job, "%.*s", length, at)));
@@ -577,17 +588,24 @@ static imp_finding_note doubt_words(imp_job *job, const imp_table *table, const 
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words)
 {
-    return doubt_words(job, table, type, column, words, "as null in other columns");
+    if (!words)
+        return (imp_finding_note){0};
+    return doubt_word(job, table, type, column, wk_first_null_word(words), "as null in other columns");
 }
 
 /* A single value shows nothing, or no row about Namibia could be the first. Then imp_doubt_later_numbers asks. */
 imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                       const imp_values *values)
 {
+    if (is_text_by_placeholders(values)) {
+        const char *shown = values->untyped.shown; /* in quotes */
+        return doubt_word(job, table, type, column, imp_format(job, "%.*s", (int)strlen(shown) - 2, shown + 1),
+                          "that makes text of the column's other values too");
+    }
     if (values->count < 2 || !has_only_words(values))
         return (imp_finding_note){0};
-    return doubt_words(job, table, type, column, values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE),
-                       "the column has no other value, so later numbers would be text too");
+    return doubt_word(job, table, type, column, wk_first_null_word(values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE)),
+                      "the column has no other value, so later numbers would be text too");
 }
 
 imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
@@ -595,7 +613,7 @@ imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, c
 {
     const bool has_own_type = values->typed > 0 && imp_values_type(values) != ST_STRING;
 
-    if (!has_own_type && !imp_find_spelling(job, table, values).options)
+    if (!has_own_type && !is_text_by_placeholders(values) && !imp_find_spelling(job, table, values).options)
         return (imp_finding_note){0};
     if (!(guess & ST_GUESS_WORDS))
         return (imp_finding_note){OP_WARN_VALUE_UNFIT,
@@ -607,7 +625,7 @@ imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, c
         OP_WARN_WORD_AS_NULL,
         imp_format(job,
                    "%s: column %s would be stored as text, only because its first file had a word "
-                   "such as NA; if that was null, drop the property with `schema apply` and add "
+                   "such as NA or unknown; if that was null, drop the property with `schema apply` and add "
                    "--evolve, and otherwise add %s",
                    table->given.path, column, imp_type_flag(job, type, column, "string"))};
 }

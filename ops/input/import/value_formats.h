@@ -41,7 +41,9 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
  * (store/schema/guess.h). `type` may be NULL. */
 bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
-void imp_mark_guesses(imp_job *job);        /* gives the new properties of job->schema theirs */
+void imp_mark_guesses(imp_job *job); /* gives the new properties of job->schema theirs */
+/* Is there plain text among the values, and is all of it placeholders such as unknown? */
+bool imp_has_only_placeholders(const imp_values *values);
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
 st_guess imp_make_guess(st_type type,
                         const imp_values *values); /* for a property of text or numbers, from its first values */
@@ -120,7 +122,8 @@ imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
-/* Of the first values of a property, if all are words such as NA. It may be empty, or be about North America. */
+/* Of the first values of a property, if all are words such as NA. It may be empty, or be about North America.
+ * Also if nothing but placeholders such as unknown makes text of its numbers or dates. */
 imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                       const imp_values *values);
 /* Of the first values of a property in a load by type, which applies no format that it has to find. */

@@ -6,6 +6,7 @@
 #include "ops/input/import/value_formats.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/usual_names.h"
 #include <inttypes.h>
 
 #define BIT(n)       (1u << (n))
@@ -124,6 +125,9 @@ static const char *note_unit(imp_values *values, const wk_cell *cell, bool is_st
     return "";
 }
 
+/* Unlike the words for null, these are sometimes real values, so Sluice asks before it reads them as null. */
+static const char placeholders[] = "unknown missing undefined unspecified unavailable none n.a. tbd";
+
 /* Rules out the other spellings of numbers and dates that do not fit the cell. A word rules out none, so that a note can name
  * the one that fits the rest. */
 static void add_spellings(imp_job *job, imp_values *values, const imp_table *table, const wk_cell *cell,
@@ -133,6 +137,8 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
 
     if (!is_standard && !has_digit(cell)) {
         values->has_word = true;
+        if (!values->has_meaningful_word)
+            values->has_meaningful_word = !wk_is_one_of(cell->text, cell->length, placeholders);
         return;
     }
     values->has_other_spelling |= !is_standard;
@@ -259,6 +265,7 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->has_tag |= more->has_tag;
     values->has_point |= more->has_point;
     values->has_word |= more->has_word;
+    values->has_meaningful_word |= more->has_meaningful_word;
     values->has_other_spelling |= more->has_other_spelling;
     values->has_marks |= more->has_marks;
     values->dates_differ |= more->dates_differ;

@@ -107,6 +107,8 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, values), err));
     if (property->type != ST_STRING || is_key(job, type, property))
         return SLUICE_OK;
+    if (imp_has_only_placeholders(values))
+        PF_TRY(imp_need_all_rows(job, err)); /* numbers or other text may follow the sample */
     PF_TRY(add_doubt(in, imp_doubt_only_words(job, table, type->name, property->name, values), err));
     if (!job->as_loaded || imp_ends_in_id(property->name))
         return SLUICE_OK;
@@ -151,7 +153,7 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
     if (!property->declared && is_untyped && imp_is_stored(property))
         PF_TRY(check_first_values(in, table, type, property, err));
-    else if (!property->declared && stored && !property->values.has_word)
+    else if (!property->declared && stored && !property->values.has_meaningful_word)
         PF_TRY(check_later_values(in, table, type, home, stored, property, err));
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
