@@ -1,20 +1,28 @@
 /*
  * Stores and looks up the receipts of branch and checkpoint operations (coord/commit/receipts.h).
  *
- * Only the newest ST_CONTROL_RECEIPTS_MAX receipts are kept. If an operation id has a time that is older than all of
- * them, its outcome is reported as unknown.
+ * Only the newest ST_CONTROL_RECEIPTS_MAX receipts are kept. The id of an older one is still recognized
+ * (store/graph/used_ids.h), so its retry is refused, and its outcome is reported as unknown.
  */
 #include "coord/commit/receipts.h"
 #include "coord/base/request.h"
 #include "store/bucket/bucket.h"
 #include "store/graph/transaction.h"
+#include "store/graph/used_ids.h"
 #include <string.h>
 
-/* The list in control/ is bounded: what is older than its oldest entry may have been there. */
-static bool has_expired(const st_control *control, const pf_id *operation)
+sluice_status co_receipt_check_unused(st_graph *graph, const pf_id *operation, const pf_sha256 *ref, sluice_error *err)
 {
-    return control->receipt_count == ST_CONTROL_RECEIPTS_MAX && pf_id_has_time(operation) &&
-           pf_id_time_ms(operation) * 1000 < control->receipts[0].time_us;
+    bool is_used = false;
+    PF_TRY(st_control_may_have_used(graph, operation, ref, &is_used, err));
+    if (!is_used)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
+            "this operation id is older than the receipts kept: it has expired, so its outcome is unknown");
+    pf_hint(err, "check the branch or checkpoint; if it still needs this operation, use a new id");
+    if (err)
+        err->committed = err->acknowledged = SLUICE_UNKNOWN;
+    return SLUICE_IDEMPOTENCY_CONFLICT;
 }
 
 sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool given, const pf_sha256 *request,
@@ -30,13 +38,8 @@ sluice_status co_receipt_look_up(st_graph *graph, const pf_id *operation, bool g
         *ret_receipt = *receipt;
     if (receipt && given && request && !pf_sha256_equal(&receipt->request, request))
         status = co_fail_other_request(err);
-    else if (!receipt && given && has_expired(&control, operation)) {
-        status =
-            pf_fail(err, SLUICE_IDEMPOTENCY_CONFLICT,
-                    "this operation id is older than the receipts kept: it has expired, so its outcome is unknown");
-        if (err)
-            err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    }
+    else if (!receipt && given)
+        status = co_receipt_check_unused(graph, operation, &ref, err);
     st_control_free(&control);
     return status;
 }
@@ -69,7 +72,7 @@ bool co_receipt_rules_out(st_graph *graph, const pf_id *operation, const char *n
         st_control_read(graph, &control, NULL) != SLUICE_OK)
         return false;
     const st_control_receipt *receipt = st_control_find_receipt(&control, operation, &ref);
-    bool may_stand = !receipt && has_expired(&control, operation);
+    bool may_stand = !receipt && co_receipt_check_unused(graph, operation, &ref, NULL) != SLUICE_OK;
     if (receipt && co_receipt_stands(graph, receipt, name, &may_stand, NULL) != SLUICE_OK)
         may_stand = true;
     st_control_free(&control);

@@ -20,6 +20,7 @@
 #define KEY_ROOM    300u
 
 typedef struct checkpoint_change {
+    st_graph *graph;
     const co_checkpoint_request *request;
     const st_checkpoint *made; /* NULL: deletes */
     const char *key;           /* the receipt's: no branch is called so */
@@ -62,6 +63,8 @@ static sluice_status change_control(void *context, st_control *control, sluice_e
         change->repeated = true;
         return SLUICE_OK;
     }
+    if (change->request->operation_given) /* look_up held no lock */
+        PF_TRY(co_receipt_check_unused(change->graph, &change->request->operation, &change->receipt.ref, err));
     const st_checkpoint *found = st_control_find_checkpoint(control, change->request->name);
     if (change->made) {
         PF_TRY(st_control_add_checkpoint(control, change->made, err));
@@ -141,7 +144,7 @@ static pf_deadline deadline_of(const co_checkpoint_request *request)
 static sluice_status create(st_graph *graph, const co_checkpoint_request *request, const char *key,
                             co_checkpoint_receipt *ret_receipt, sluice_error *err)
 {
-    checkpoint_change change = {.request = request, .key = key};
+    checkpoint_change change = {.graph = graph, .request = request, .key = key};
     st_checkpoint made = {0};
     co_source source = {0};
     char name[256];
@@ -192,7 +195,7 @@ static sluice_status named(st_graph *graph, const co_checkpoint_request *request
         return SLUICE_OK;
     if (creates)
         return create(graph, request, key, ret_receipt, err);
-    checkpoint_change change = {.request = request, .key = key};
+    checkpoint_change change = {.graph = graph, .request = request, .key = key};
     return run_change(graph, &change, kind, deadline_of(request), ret_receipt, err);
 }
 

@@ -7,7 +7,7 @@
  * Invariants:
  *   1. Counters only grow.
  *   2. Each opening record is a complete state, so reading needs only the active segment.
- *   3. So is each generation at a multiple of ST_CONTROL_RECEIPTS_MAX, where ref_check.c finds old receipts.
+ *   3. So is each generation at a multiple of ST_CONTROL_RECEIPTS_MAX, where ref_check.c and used_ids.c find old receipts.
  *
  * Crash rule: a change settles the tail before it reads it, and returns after its flush. So no number is handed out
  * twice, and a crash leaves at worst a gap.
@@ -23,6 +23,7 @@
 #include "store/graph/term.h"
 #include "store/graph/transaction.h"
 #include "store/graph/upgrade.h"
+#include "store/graph/used_ids.h"
 #include "store/log/horizon.h"
 #include <string.h>
 
@@ -334,6 +335,7 @@ sluice_status st_graph_upgrade(st_graph *graph, pf_deadline deadline, sluice_err
 sluice_status st_control_restart(st_graph *graph, const pf_buffer *writers, pf_deadline deadline, sluice_error *err)
 {
     st_fingerprints prints = {0};
+    pf_buffer used_ids = {0};
     next_opening next = {.graph = graph};
     st_log *log = NULL;
     sluice_status status;
@@ -347,6 +349,9 @@ sluice_status st_control_restart(st_graph *graph, const pf_buffer *writers, pf_d
     next.notes.digest_bytes = (uint32_t)prints.digests.length;
     next.notes.writers = prints.writers.data;
     next.notes.writer_bytes = (uint32_t)prints.writers.length;
+    PF_GOTO(status, done, st_used_ids_to_carry(graph, &used_ids, err));
+    next.notes.used_ids = used_ids.data;
+    next.notes.used_id_bytes = (uint32_t)used_ids.length;
     PF_GOTO(status, done, st_fence_check(graph->volume, err));
     PF_GOTO(status, done, st_receipt_index_remove(graph, err));
     status = st_log_restart(log, &(st_opening_source){&next, encode_opening}, err);
@@ -354,6 +359,7 @@ done:
     lk_release(graph->control_locks, LK_BYTE_PUBLISH);
     free(next.notes.carried);
     st_fingerprints_free(&prints);
+    pf_buffer_free(&used_ids);
     return status;
 }
 

@@ -7,6 +7,7 @@
 #include "platform/array.h"
 #include "store/format/fields.h"
 #include "store/graph/fingerprints.h"
+#include "store/graph/used_ids.h"
 #include "store/schema/nearest.h"
 #include <stdlib.h>
 #include <string.h>
@@ -150,16 +151,30 @@ static const st_field notes_fields[] = {
     ST_FIELD_LIST(st_control_notes, carried, carried_count, "receipts", .fields = carried_fields),
     ST_FIELD_U64(st_control_notes, digest_bytes, "digests", .presence = ST_OPTIONAL),
     ST_FIELD_U64(st_control_notes, writer_bytes, "writers", .presence = ST_OPTIONAL),
+    ST_FIELD_U64(st_control_notes, used_id_bytes, "operations", .presence = ST_OPTIONAL),
     {0},
 };
 
+/* The length of the binary lists that follow the line of JSON. */
+static uint64_t count_list_bytes(const st_control_notes *notes)
+{
+    return (uint64_t)notes->digest_bytes + notes->writer_bytes + notes->used_id_bytes;
+}
+
+static bool has_complete_entries(const st_control_notes *notes)
+{
+    return notes->digest_bytes % ST_DIGEST_PRINT_BYTES == 0 && notes->writer_bytes % ST_WRITER_PRINT_BYTES == 0 &&
+           notes->used_id_bytes % ST_USED_ID_BYTES == 0;
+}
+
 sluice_status st_control_notes_encode(const st_control_notes *notes, pf_buffer *buffer, sluice_error *err)
 {
-    if (!notes->permits_deltas && notes->carried_count == 0 && notes->digest_bytes == 0 && notes->writer_bytes == 0)
+    if (!notes->permits_deltas && notes->carried_count == 0 && count_list_bytes(notes) == 0)
         return SLUICE_OK;
     PF_TRY(st_fields_encode(notes_fields, notes, buffer, err));
     PF_TRY(pf_buffer_append(buffer, notes->digests, notes->digest_bytes, err));
-    return pf_buffer_append(buffer, notes->writers, notes->writer_bytes, err);
+    PF_TRY(pf_buffer_append(buffer, notes->writers, notes->writer_bytes, err));
+    return pf_buffer_append(buffer, notes->used_ids, notes->used_id_bytes, err);
 }
 
 sluice_status st_control_notes_decode(const st_record *opening, st_control_notes *ret_notes, sluice_error *err)
@@ -170,14 +185,14 @@ sluice_status st_control_notes_decode(const st_record *opening, st_control_notes
     const uint8_t *start = opening->attachments, *end = memchr(start, '\n', opening->attachments_length);
     const size_t line = end ? (size_t)(end - start) + 1 : opening->attachments_length;
     PF_TRY(st_fields_decode(notes_fields, start, line, ret_notes, err));
-    if ((uint64_t)ret_notes->digest_bytes + ret_notes->writer_bytes != opening->attachments_length - line ||
-        ret_notes->digest_bytes % ST_DIGEST_PRINT_BYTES != 0 || ret_notes->writer_bytes % ST_WRITER_PRINT_BYTES != 0) {
+    if (count_list_bytes(ret_notes) != opening->attachments_length - line || !has_complete_entries(ret_notes)) {
         st_fields_free(notes_fields, ret_notes);
         *ret_notes = (st_control_notes){0};
-        return pf_fail(err, SLUICE_CORRUPT, "control: the fingerprints have the wrong length");
+        return pf_fail(err, SLUICE_CORRUPT, "control: the fingerprints or operation ids have the wrong length");
     }
     ret_notes->digests = start + line;
     ret_notes->writers = ret_notes->digests + ret_notes->digest_bytes;
+    ret_notes->used_ids = ret_notes->writers + ret_notes->writer_bytes;
     return SLUICE_OK;
 }
 

@@ -4,7 +4,8 @@
  * Once the state is large enough to matter, a branch or checkpoint operation appends only its change, as a delta.
  *
  * gc also restarts the log from its current state. Refs are checked against old receipts (ref_check.h), so the
- * new opening record carries the last such receipt of each branch that still has a directory.
+ * new opening record carries the last such receipt of each branch that still has a directory. It also carries the
+ * hashes of the operation ids that must not be applied again (used_ids.h).
  */
 #ifndef STORE_GRAPH_CONTROL_LOG_H
 #define STORE_GRAPH_CONTROL_LOG_H

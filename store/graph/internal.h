@@ -66,6 +66,16 @@ struct st_graph {
         uint64_t wanted;      /* the generation for which it was read; 0: it was not */
         pf_buffer entries;    /* oldest first */
     } receipt_index;
+    struct st_used_ids { /* of the receipts in old records of control/, oldest first (used_ids.c) */
+        struct st_used_id {
+            uint64_t hash;
+            int64_t time_us; /* in the id */
+        } *items;
+        size_t count, capacity;
+        pf_number_map positions; /* by hash */
+        uint64_t first;          /* of the log, when they were read; 0: not read yet */
+        uint64_t next;           /* the next generation to read */
+    } used_ids;
     st_open_log *logs;
     uint32_t log_count;
     pf_number_map log_positions; /* by incarnation */
@@ -167,6 +177,8 @@ typedef struct st_control_notes { /* the attachment of an opening record */
     uint32_t carried_count;
     const uint8_t *digests, *writers; /* fingerprints.h; borrowed from the record or the caller */
     uint32_t digest_bytes, writer_bytes;
+    const uint8_t *used_ids; /* hashes (used_ids.h); borrowed likewise */
+    uint32_t used_id_bytes;
 } st_control_notes;
 sluice_status st_control_notes_encode(const st_control_notes *notes, pf_buffer *buffer, sluice_error *err);
 /* The caller frees `carried`. */

@@ -114,7 +114,7 @@ sluice_status st_graph_reload(st_graph *graph, bool *ret_fixed, sluice_error *er
 {
     PF_ASSERT(graph->access == PF_READ && !graph->borrowed);
     st_graph_forget(graph, ST_KEPT_HEADS);
-    graph->now_at = graph->old_receipts.newest = 0;
+    graph->now_at = graph->old_receipts.newest = graph->used_ids.first = 0;
     PF_TRY(reopen_logs(graph, err));
     *ret_fixed = graph->cut != NULL;
     return SLUICE_OK;
@@ -273,6 +273,8 @@ void st_graph_close(st_graph *graph)
     pf_number_map_free(&graph->old_receipts.by_incarnation);
     pf_number_map_free(&graph->old_receipts.by_name);
     free(graph->old_receipts.items);
+    pf_number_map_free(&graph->used_ids.positions);
+    free(graph->used_ids.items);
     pf_buffer_free(&graph->receipt_index.entries);
     pf_buffer_free(&graph->offered);
     pf_buffer_free(&graph->last_schema.text.bytes);

@@ -35,7 +35,7 @@ static sluice_status forget_changes(void *context, sluice_error *err)
 
     for (size_t i = 0; i < sizeof derived / sizeof *derived; i++)
         st_graph_forget(graph, derived[i]);
-    graph->now_at = graph->old_receipts.newest = 0;
+    graph->now_at = graph->old_receipts.newest = graph->used_ids.first = 0;
     st_graph_keep_logs(graph, transaction->log_count);
     for (uint32_t i = 0; i < graph->log_count; i++)
         PF_TRY(st_log_rewind(graph->logs[i].log, err));

@@ -51,7 +51,7 @@ class OperationIds(ClockTest):  # type: ignore[misc]
         done = self.done(*words)
         self.assertRegex(done.out + done.err, "done before|already committed", words)
 
-    def expect_refusal(self, committed: bool, *words: str) -> None:
+    def expect_refusal(self, committed: bool | None, *words: str) -> None:
         error = self.run_program(*words, "--json").error
         self.assertEqual((error["code"], error["committed"]), ("IDEMPOTENCY_CONFLICT", committed), (words, error))
 
@@ -123,10 +123,7 @@ except sluice.SluiceError as error:
     def test_a_load_that_created_its_branch_outlives_its_receipt_in_control(self) -> None:
         words = "load", "G", "P=p.csv", "--branch", "new", "--create-branch", "--op-id", UUID7
         self.done(*words)
-        with sluice.Graph.open(self.path("G")) as graph:
-            for _ in range(130):
-                graph.create_checkpoint("brief")
-                graph.delete_checkpoint("brief")
+        self.evict_control_receipts()
         self.expect_receipt(*words)
 
     def test_generated_ids_are_not_recorded(self) -> None:
@@ -156,6 +153,52 @@ except sluice.SluiceError as error:
             self.expire_receipts()
             self.done("pull", "R")
         self.assertEqual(self.runs("R"), [])
+
+    def evict_control_receipts(self) -> None:
+        with sluice.Graph.open(self.path("G")) as graph:
+            for _ in range(130):
+                graph.create_checkpoint("brief")
+                graph.delete_checkpoint("brief")
+
+    def test_a_late_retry_changes_no_branch_or_checkpoint(self) -> None:
+        with mock.patch("time.time_ns", return_value=time.time_ns() + 3600 * 10**9):
+            ahead = new_operation_id()
+        load = "load", "G", "P=p.csv", "--branch", "made", "--create-branch", "--op-id", "first commit"
+        retries: list[tuple[str, ...]] = []
+        self.done(*load)
+        self.done("branch", "delete", "G", "made")
+        for number, operation in enumerate(["chosen", UUID7, new_operation_id(), ahead]):
+            for kind in "branch", "checkpoint":
+                deletion = (kind, "delete", "G", f"kept-{number}", "--op-id", operation)
+                creation = (kind, "create", "G", f"gone-{number}", "--op-id", operation)
+                for words in (kind, "create", "G", f"kept-{number}"), deletion, creation:
+                    self.done(*words)
+                self.done(kind, "create", "G", f"kept-{number}")
+                self.done(kind, "delete", "G", f"gone-{number}")
+                retries += deletion, creation
+        names = [self.done(kind, "list", "G", "--json").out for kind in ("branch", "checkpoint")]
+        for _ in range(3):  # the ids are in the log, then in the opening record of a restart, then in that of the next
+            self.evict_control_receipts()
+            for words in retries:
+                self.expect_refusal(None, *words)
+            self.refused(9, *load)
+            self.done("gc", "G")
+        self.assertEqual([self.done(kind, "list", "G", "--json").out for kind in ("branch", "checkpoint")], names)
+        self.done("backup", "G", "copy")
+        self.expect_refusal(None, "branch", "delete", "copy", "kept-0", "--op-id", "chosen")
+        self.done("branch", "delete", "G", "kept-1", "--op-id", "chosen")  # an id belongs to one name
+        self.done("branch", "delete", "G", "kept-0", "--op-id", "new")
+        self.done("verify", "G")
+        segments = b"".join(path.read_bytes() for path in pathlib.Path(self.path("G/control/log")).glob("*.seg"))
+        self.assertIn(b'"operations":"72"', segments)  # only the nine ids that cannot expire by their time
+
+    def test_damage_to_old_control_records_blocks_only_chosen_ids(self) -> None:
+        for _ in range(2):
+            self.evict_control_receipts()
+        os.remove(min(glob.glob(self.path("G/control/log/*.seg"))))
+        self.assertIn("give no id", self.refused(6, "checkpoint", "create", "G", "a", "--op-id", "chosen").err)
+        self.done("checkpoint", "create", "G", "a")
+        self.done("checkpoint", "create", "G", "b", "--op-id", new_operation_id())
 
     def test_a_killed_fold_forgets_nothing(self) -> None:
         self.done("query", "G", PAY, "--op-id", "payment")
