@@ -196,8 +196,9 @@ sluice_status receive_publish(received_commit *received, sluice_error *err)
     receive_job *job = received->job;
     const st_commit *sent = &received->sent.commit;
     const bool continues = pf_id_equal(&sent->parents[0], &job->report->head);
+    /* The commit keeps its time. An id with a later one would be lasting (store/state/receipt_window.h). */
     const co_request request = {.branch = job->branch,
-                                .operation = pf_id_new_operation_at(sent->time_us), /* or the ledger would keep it */
+                                .operation = pf_id_new_operation_at(sent->time_us),
                                 .request = continues ? st_received_request(received->sent.is_whole) : st_gap_request(),
                                 .actor = sent->actor,
                                 .message = sent->message,
