@@ -37,6 +37,7 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
     (",", ["Up", "42"], ["Up", "42"]),
     (",", ["unknown", "Up", "42"], ["unknown", "Up", "42"]),
     (",", ["unknown", "12a", "42"], ["unknown", "12a", "42"]),
+    (",", ["02134", "unknown", "10115"], ["02134", "unknown", "10115"]),
     (",", ["unknown", "unknown"], ["unknown", "unknown"]),
     (",", ["02134", "10115"], ["02134", "10115"]),
     (",", ["47.30", "1.25"], [47.3, 1.25]),
@@ -44,6 +45,9 @@ READ: list[tuple[str, list[str], list[Any]]] = [  # the delimiter, the cells, an
 REFUSED = [  # the delimiter, the cells, and the cause
     (",", ["1.1", "1.10"], "trailing zeros"),
     (",", ["9", "unknown", "40"], "--null unknown"),
+    (",", ["$9", "unknown", "$40"], "--null unknown"),
+    (",", ["31/01/2026", "missing", "28/02/2026"], "--null missing"),
+    (";", ["9,5", "unknown"], "--null unknown"),
     (",", ["TBD", "2026-01-31", "missing"], "--null TBD"),
     (",", ["1412.6980", "1501.01230"], "trailing zeros"),
     (",", ["12345678901234567.89"], "more digits"),
@@ -306,6 +310,39 @@ class Values(ProgramTest):  # type: ignore[misc]
             for words in ["import", "I1", "P.csv"], ["load", "I1", "P=P.csv"], ["load", "L1", ":P=P.csv"]:
                 self.done(*words, "--mode", "overwrite", *flags)
                 self.assertEqual(self.values(words[1]), cells)
+
+    def test_a_placeholder_after_the_sample_is_refused_too(self) -> None:
+        self.save(["$9"] * 10_000 + ["unknown"])
+        for words in self.first_writes():
+            self.assertIn("--null unknown", self.refused(4, *words).err)
+            self.done(*words, "--null", "unknown")
+            self.assertEqual(self.values(words[1])[-2:], [9, None])
+
+    def test_a_placeholder_that_a_statement_stored_makes_no_text_of_numbers(self) -> None:
+        self.done("init", "G", "--open")
+        self.done("query", "G", "CREATE (:P {id: -1, v: 'unknown'}), (:P {id: 0, v: 'N/A'})")
+        self.save(["7"])
+        for command, name in ("load", ":P"), ("load", "P"), ("import", ":P"), ("import", "P"):
+            with self.subTest(command, name=name):
+                self.assertIn("word-as-null", self.refused(4, command, "G", f"{name}=P.csv").err)
+        for graph in "stated", "title":
+            self.done("backup", "G", graph)
+        self.done("load", "stated", ":P=P.csv", "--type", "P.v=string")
+        self.done("query", "title", "MATCH (p:P {id: 0}) SET p.v = 'Up'")
+        self.done("load", "title", ":P=P.csv")
+        self.done("query", "G", "MATCH (p:P) REMOVE p.v")
+        self.done("load", "G", ":P=P.csv")
+        self.assertEqual([self.values(graph)[-1] for graph in ("stated", "title", "G")], ["7", "7", 7])
+
+    def test_a_placeholder_makes_no_text_of_json_numbers(self) -> None:
+        self.write("P.jsonl", '{"id": 1, "v": "unknown"}\n{"id": 2, "v": 9}\n')
+        self.assertIn("write null in the file", self.refused(4, "import", "G", "P.jsonl").err)
+        self.done("import", "G", "P.jsonl", "--type", "P.v=string")
+        self.assertEqual(self.values(), ["unknown", "9"])
+        for command in "load", "import":
+            self.done("init", command, "--open")
+            self.done(command, command, ":P=P.jsonl")
+            self.assertEqual(self.values(command), ["unknown", 9])
 
     def test_a_file_that_quotes_every_field_has_quoted_nulls(self) -> None:
         for text, wanted in ('"id","v"\n"1",""\n"2","x"\n', [None, "x"]), ('"id","v"\n"1",""\n"2",\n', ["", None]):

@@ -554,7 +554,7 @@ st_guess bind_make_guess(const bind_input *input, const bind_field *field,
 /* Tells the loader which properties the input gives, and how it writes their floats. */
 sluice_status bind_list_columns(const bind_state *binder, const bind_input *input, pf_arena *arena,
                                 co_load_input *route, sluice_error *err);
-void bind_doubt_values(const bind_state *binder); /* of all columns */
+sluice_status bind_doubt_values(const bind_state *binder, sluice_error *err); /* of all columns */
 
 /* ---- stored_values.c ---- */
 

@@ -7,6 +7,7 @@
  */
 #include "ops/input/bind/leader.h"
 #include "ops/input/import/value_formats.h"
+#include "store/labels/rule_values.h"
 
 static void warn(const bind_state *binder, imp_finding_note doubt)
 {
@@ -332,7 +333,70 @@ sluice_status bind_list_columns(const bind_state *binder, const bind_input *inpu
 
 /* ---- doubts ---- */
 
-static void note_numbers_as_text(const bind_state *binder, const bind_field *field)
+typedef struct stored_words {
+    pf_buffer json;
+    bool has_word, has_other;
+} stored_words;
+
+static sluice_status add_stored_value(void *context, st_element row, st_datum value, sluice_error *err)
+{
+    stored_words *words = context;
+
+    (void)row;
+    words->json.length = 0;
+    PF_TRY(st_canonical_to_json(value, true, &words->json, err));
+    if (words->json.length > 2 && words->json.data[0] == '"') {
+        const char *text = (const char *)words->json.data + 1;
+        const size_t length = words->json.length - 2;
+        if (imp_is_placeholder(text, length) || wk_is_null_word(text, length, false)) {
+            words->has_word = true;
+            return SLUICE_OK;
+        }
+    }
+    words->has_other = true;
+    return SLUICE_CANCELLED; /* ends the scan */
+}
+
+/* Does the label have values of the property, and may all of them mean null? It reads up to the first that cannot. */
+static sluice_status stores_only_words(const bind_state *binder, const char *property, bool *ret_does,
+                                       sluice_error *err)
+{
+    const st_source *source = binder->input->source;
+    const st_rule rule = {.kind = ST_RULE_UNIQUE, .scope = source->scope, .properties = &property, .count = 1};
+    stored_words words = {0};
+    sluice_status status = SLUICE_OK;
+
+    for (uint32_t i = 0; i < source->part_count && status == SLUICE_OK; i++) {
+        const st_type_def *type = source->parts[i].type;
+        st_table_reader *reader = NULL;
+        if (!st_type_may_have_property(type, property, strlen(property)))
+            continue;
+        status = st_table_reader_get(binder->snapshot, type->table, &reader, err);
+        if (status == SLUICE_OK)
+            status = st_rule_scan(&rule, reader, NULL, (st_watch){0}, add_stored_value, &words, err);
+    }
+    pf_buffer_free(&words.json);
+    *ret_does = words.has_word && !words.has_other;
+    return words.has_other ? SLUICE_OK : status;
+}
+
+/* Doubts numbers or dates for a property that stores only words such as unknown. A statement leaves no guess of that. */
+static sluice_status doubt_stored_words(const bind_state *binder, const bind_field *field, sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    bool has_only_words = false;
+
+    if (!field->is_key && imp_has_numbers_or_dates(binder->job, input->table, &field->values))
+        PF_TRY(stores_only_words(binder, field->name, &has_only_words, err));
+    if (has_only_words)
+        op_warn(binder->job->call, OP_WARN_WORD_AS_NULL,
+                "warning: %s: column %s would be stored as text, only because the graph has words such as NA or "
+                "unknown there; if those are null, remove them with a statement first, and otherwise add %s",
+                input->table->given.path, field->name, imp_type_flag(binder->job, input->name, field->name, "string"));
+    return SLUICE_OK;
+}
+
+static sluice_status note_numbers_as_text(const bind_state *binder, const bind_field *field, sluice_error *err)
 {
     const st_type own = imp_values_type(&field->values);
     const st_guess guess = find_guess(binder->input, field);
@@ -340,21 +404,25 @@ static void note_numbers_as_text(const bind_state *binder, const bind_field *fie
     if (guess & ST_GUESS_WORDS)
         warn(binder, imp_doubt_later_numbers(binder->job, binder->input->table, binder->input->name, field->name,
                                              &field->values, guess));
+    else
+        PF_TRY(doubt_stored_words(binder, field, err));
     if (own != ST_STRING && own != WK_UNTYPED && field->values.typed > 1 && !field->is_key)
         op_warn(binder->job->call, OP_WARN_NUMBERS_AS_TEXT,
                 "%s.%s stays text, since the graph has only text there; to convert the column, add %s",
                 binder->input->name, field->name,
                 imp_type_flag(binder->job, binder->input->name, field->name, st_type_name(own)));
+    return SLUICE_OK;
 }
 
 /* `words` are null in other columns. */
 static void doubt_new_text(const bind_state *binder, const bind_field *field, uint32_t words)
 {
     const bind_input *input = binder->input;
+    const bool keeps_kinds = field->loose && input->table->json;
 
     if (field->values.words & words)
         warn(binder, imp_doubt_words(binder->job, input->table, input->name, field->name, field->values.words & words));
-    else if (!field->is_key)
+    else if (!field->is_key && !keeps_kinds)
         warn(binder, imp_doubt_only_words(binder->job, input->table, input->name, field->name, &field->values));
 }
 
@@ -391,17 +459,17 @@ static void doubt_scanned_values(const bind_state *binder)
             doubt_first_scanned(binder, field);
 }
 
-void bind_doubt_values(const bind_state *binder)
+sluice_status bind_doubt_values(const bind_state *binder, sluice_error *err)
 {
     const bind_input *input = binder->input;
     const bind_field *end = input->fields.items + input->fields.count;
     uint32_t words = 0;
 
     if (input->as_stored || input->table->given.is_exported || input->only || binder->mode == CO_LOAD_DELETE)
-        return;
+        return SLUICE_OK;
     if (input->from_scan) {
         doubt_scanned_values(binder);
-        return;
+        return SLUICE_OK;
     }
     for (const bind_field *field = input->fields.items; field < end; field++)
         if (field->role == BIND_PROPERTY && field->type != ST_STRING)
@@ -416,8 +484,9 @@ void bind_doubt_values(const bind_state *binder)
         if ((field->type == ST_FLOAT64 || field->type == ST_LIST_OF(ST_FLOAT64)) && !may_be_scanned(field))
             warn(binder, imp_doubt_digits(binder->job, input->name, field->name, &field->values, floats));
         else if (field->type == ST_STRING && field->usual_type == ST_STRING)
-            note_numbers_as_text(binder, field);
+            PF_TRY(note_numbers_as_text(binder, field, err));
         else if (field->type == ST_STRING && !field->has_stored_values)
             doubt_new_text(binder, field, words);
     }
+    return SLUICE_OK;
 }

@@ -541,7 +541,7 @@ sluice_status bind_open_fields(bind_state *binder, sluice_error *err)
         input->columns_hash += pf_xxh64_of(field->heading, strlen(field->heading));
     }
     imp_end_value_report(binder->job);
-    bind_doubt_values(binder);
+    PF_TRY(bind_doubt_values(binder, err));
     IMP_EACH (const wk_partition, partition, bind_directories_of(input))
         input->columns_hash += st_mix(pf_xxh64_of(partition->name, strlen(partition->name)));
     PF_TRY(open_members(binder, err));

@@ -69,6 +69,7 @@ typedef struct imp_values {         /* what the values of a column rule out; zer
     bool has_other_spelling;  /* some text has a digit, but is no number or date in the standard form */
     bool has_word;            /* some text has no digit */
     bool has_meaningful_word; /* and is no placeholder for a missing value, such as unknown */
+    char placeholder[12];     /* the first one that is; padded with zeros */
 
     const char *changed[WK_CHANGES]; /* the first value of each kind, after its place */
 

@@ -125,13 +125,24 @@ static bool has_only_words(const imp_values *values)
 
 bool imp_has_only_placeholders(const imp_values *values)
 {
-    return values->has_word && !values->has_meaningful_word && !values->has_other_spelling;
+    return values->has_word && !values->has_meaningful_word;
 }
 
-/* Do placeholders make text of numbers or dates? Only those without quotes count, because --null reads no others. */
-static bool is_text_by_placeholders(const imp_values *values)
+/* Do placeholders make text of numbers, dates or bools? In CSV only those without quotes count, because --null reads no
+ * others. In JSON only numbers and bools count, since a string is stored as it is written. */
+static bool is_text_by_placeholders(imp_job *job, const imp_table *table, const imp_values *values)
 {
-    return values->typed > 0 && values->kinds == BIT(WK_CELL_BARE) && imp_has_only_placeholders(values);
+    if (!imp_has_only_placeholders(values))
+        return false;
+    if (values->kinds & (BIT(WK_CELL_NUMBER) | BIT(WK_CELL_BOOL)))
+        return !values->has_other_spelling && values->kinds < BIT(WK_CELL_LIST);
+    if (values->kinds != BIT(WK_CELL_BARE))
+        return false;
+    if (!values->has_other_spelling)
+        return values->typed > 0;
+    imp_values others = *values;
+    others.has_word = false;
+    return imp_find_spelling(job, table, &others).options != NULL;
 }
 
 st_guess imp_make_guess(st_type type, const imp_values *values)
@@ -139,7 +150,8 @@ st_guess imp_make_guess(st_type type, const imp_values *values)
     const imp_digits *digits = &values->digits;
 
     if (type == ST_STRING) {
-        const bool may_be_empty = has_only_words(values) || (values->typed == 0 && imp_has_only_placeholders(values));
+        const bool has_digits = values->typed > 0 || values->has_other_spelling;
+        const bool may_be_empty = has_only_words(values) || (!has_digits && imp_has_only_placeholders(values));
         return may_be_empty ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
     }
     /* Zeros among unequal decimals were allowed, so they tell no values apart. */
@@ -593,27 +605,44 @@ imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const cha
     return doubt_word(job, table, type, column, wk_first_null_word(words), "as null in other columns");
 }
 
+/* Of a column for which is_text_by_placeholders holds. */
+static imp_finding_note doubt_placeholder(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                          const imp_values *values)
+{
+    const char *word = imp_format(job, "%.*s", (int)sizeof values->placeholder, values->placeholder);
+
+    if (values->kinds == BIT(WK_CELL_BARE))
+        return doubt_word(job, table, type, column, word, "then the column's other values are text too");
+    return (imp_finding_note){OP_WARN_WORD_AS_NULL,
+                              imp_format(job,
+                                         "%s: column %s: \"%s\" is text, so the column's other values would be stored "
+                                         "as text too; if it is null, write null in the file, and otherwise add %s",
+                                         table->given.path, column, word, imp_type_flag(job, type, column, "string"))};
+}
+
 /* A single value shows nothing, or no row about Namibia could be the first. Then imp_doubt_later_numbers asks. */
 imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                       const imp_values *values)
 {
-    if (is_text_by_placeholders(values)) {
-        const char *shown = values->untyped.shown; /* in quotes */
-        return doubt_word(job, table, type, column, imp_format(job, "%.*s", (int)strlen(shown) - 2, shown + 1),
-                          "that makes text of the column's other values too");
-    }
+    if (is_text_by_placeholders(job, table, values))
+        return doubt_placeholder(job, table, type, column, values);
     if (values->count < 2 || !has_only_words(values))
         return (imp_finding_note){0};
     return doubt_word(job, table, type, column, wk_first_null_word(values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE)),
                       "the column has no other value, so later numbers would be text too");
 }
 
-imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                         const imp_values *values, st_guess guess)
+bool imp_has_numbers_or_dates(imp_job *job, const imp_table *table, const imp_values *values)
 {
     const bool has_own_type = values->typed > 0 && imp_values_type(values) != ST_STRING;
 
-    if (!has_own_type && !is_text_by_placeholders(values) && !imp_find_spelling(job, table, values).options)
+    return has_own_type || is_text_by_placeholders(job, table, values) || imp_find_spelling(job, table, values).options;
+}
+
+imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                         const imp_values *values, st_guess guess)
+{
+    if (!imp_has_numbers_or_dates(job, table, values))
         return (imp_finding_note){0};
     if (!(guess & ST_GUESS_WORDS))
         return (imp_finding_note){OP_WARN_VALUE_UNFIT,

@@ -9,6 +9,7 @@
  *   | may be a spreadsheet's numbers for dates          | raises a doubt                              |
  *   | have another unit, such as $, than stored ones    | raises a doubt                              |
  *   | are text, with a word that is null in other ones  | raises a doubt                              |
+ *   | are text only by placeholders, such as unknown    | raises a doubt                              |
  *
  * None of this applies to a column whose type is stated. The callers never convert a key, or a property that holds text.
  */
@@ -41,8 +42,9 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
  * (store/schema/guess.h). `type` may be NULL. */
 bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
-void imp_mark_guesses(imp_job *job); /* gives the new properties of job->schema theirs */
-/* Is there plain text among the values, and is all of it placeholders such as unknown? */
+void imp_mark_guesses(imp_job *job);                      /* gives the new properties of job->schema theirs */
+bool imp_is_placeholder(const char *text, size_t length); /* such as unknown */
+/* Do the values include text without a digit, and is all such text a placeholder such as unknown? */
 bool imp_has_only_placeholders(const imp_values *values);
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
 st_guess imp_make_guess(st_type type,
@@ -108,6 +110,8 @@ typedef struct imp_floats { /* a property whose values become floats */
     const char *options; /* of its spelling; NULL */
 } imp_floats;
 
+/* Would the values be numbers, dates or bools in a new property, once their placeholders are null? */
+bool imp_has_numbers_or_dates(imp_job *job, const imp_table *table, const imp_values *values);
 /* Of a later file, for a property of unproven text (imp_has_unproven_text) with this guess. */
 imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
                                          const imp_values *values, st_guess guess);

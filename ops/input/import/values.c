@@ -4,6 +4,7 @@
  */
 #include "ops/input/import/links.h"
 #include "ops/input/import/value_formats.h"
+#include "platform/check.h"
 #include "store/value/point.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/usual_names.h"
@@ -126,7 +127,22 @@ static const char *note_unit(imp_values *values, const wk_cell *cell, bool is_st
 }
 
 /* Unlike the words for null, these are sometimes real values, so Sluice asks before it reads them as null. */
-static const char placeholders[] = "unknown missing undefined unspecified unavailable none n.a. tbd";
+bool imp_is_placeholder(const char *text, size_t length)
+{
+    return wk_is_one_of(text, length, "unknown missing undefined unspecified unavailable none n.a. tbd");
+}
+
+static void add_word(imp_values *values, const wk_cell *cell)
+{
+    values->has_word = true;
+    if (values->has_meaningful_word)
+        return;
+    values->has_meaningful_word = !imp_is_placeholder(cell->text, cell->length);
+    if (!values->has_meaningful_word && !values->placeholder[0]) {
+        PF_ASSERT(cell->length <= sizeof values->placeholder);
+        memcpy(values->placeholder, cell->text, cell->length);
+    }
+}
 
 /* Rules out the other spellings of numbers and dates that do not fit the cell. A word rules out none, so that a note can name
  * the one that fits the rest. */
@@ -136,9 +152,7 @@ static void add_spellings(imp_job *job, imp_values *values, const imp_table *tab
     const bool is_standard = nature->natural & ~BIT(ST_STRING), has_point = nature->decimals > 1;
 
     if (!is_standard && !has_digit(cell)) {
-        values->has_word = true;
-        if (!values->has_meaningful_word)
-            values->has_meaningful_word = !wk_is_one_of(cell->text, cell->length, placeholders);
+        add_word(values, cell);
         return;
     }
     values->has_other_spelling |= !is_standard;
@@ -266,6 +280,8 @@ static void add_counts(imp_values *values, const imp_values *more)
     values->has_point |= more->has_point;
     values->has_word |= more->has_word;
     values->has_meaningful_word |= more->has_meaningful_word;
+    if (!values->placeholder[0])
+        memcpy(values->placeholder, more->placeholder, sizeof values->placeholder);
     values->has_other_spelling |= more->has_other_spelling;
     values->has_marks |= more->has_marks;
     values->dates_differ |= more->dates_differ;

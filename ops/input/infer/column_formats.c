@@ -107,7 +107,8 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, values), err));
     if (property->type != ST_STRING || is_key(job, type, property))
         return SLUICE_OK;
-    if (imp_has_only_placeholders(values))
+    if (imp_has_only_placeholders(values) &&
+        (!values->has_other_spelling || imp_has_numbers_or_dates(job, table, values)))
         PF_TRY(imp_need_all_rows(job, err)); /* numbers or other text may follow the sample */
     PF_TRY(add_doubt(in, imp_doubt_only_words(job, table, type->name, property->name, values), err));
     if (!job->as_loaded || imp_ends_in_id(property->name))
@@ -115,7 +116,7 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     return add_doubt(in, imp_doubt_unstated_format(job, table, type->name, property->name, values), err);
 }
 
-/* Doubts about values without a word, for a property that the graph has. */
+/* Doubts about values that have no word but placeholders, for a property that the graph has. */
 static sluice_status check_later_values(imp_inference *in, const imp_table *table, const imp_type *type,
                                         const st_type_def *home, const st_property *stored,
                                         const imp_property *property, sluice_error *err)
