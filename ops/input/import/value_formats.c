@@ -123,12 +123,37 @@ static bool has_only_words(const imp_values *values)
     return values->null_words >= values->count && values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE);
 }
 
+bool imp_has_only_placeholders(const imp_values *values)
+{
+    return values->has_word && !values->has_meaningful_word;
+}
+
+/* Do placeholders make text of numbers, dates or bools? In CSV only those without quotes count, because --null reads no
+ * others. In JSON only numbers and bools count, since a string is stored as it is written. */
+static bool is_text_by_placeholders(imp_job *job, const imp_table *table, const imp_values *values)
+{
+    if (!imp_has_only_placeholders(values))
+        return false;
+    if (values->kinds & (BIT(WK_CELL_NUMBER) | BIT(WK_CELL_BOOL)))
+        return !values->has_other_spelling && values->kinds < BIT(WK_CELL_LIST);
+    if (values->kinds != BIT(WK_CELL_BARE))
+        return false;
+    if (!values->has_other_spelling)
+        return values->typed > 0;
+    imp_values others = *values;
+    others.has_word = false;
+    return imp_find_spelling(job, table, &others).options != NULL;
+}
+
 st_guess imp_make_guess(st_type type, const imp_values *values)
 {
     const imp_digits *digits = &values->digits;
 
-    if (type == ST_STRING)
-        return has_only_words(values) ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
+    if (type == ST_STRING) {
+        const bool has_digits = values->typed > 0 || values->has_other_spelling;
+        const bool may_be_empty = has_only_words(values) || (!has_digits && imp_has_only_placeholders(values));
+        return may_be_empty ? ST_GUESSED | ST_GUESS_WORDS : ST_GUESSED;
+    }
     /* Zeros among unequal decimals were allowed, so they tell no values apart. */
     const bool has_even_zeros = digits->changes & BIT(WK_CHANGE_ZEROS) && __builtin_popcount(digits->decimals) == 1;
     const unsigned zeros = type == ST_FLOAT64 && has_even_zeros ? ST_GUESS_ZEROS : 0;
@@ -553,14 +578,12 @@ imp_finding_note imp_doubt_unstated_format(imp_job *job, const imp_table *table,
     return (imp_finding_note){OP_WARN_VALUE_UNFIT, imp_format(job, "%s: %s; %s", table->given.path, text, hint)};
 }
 
-static imp_finding_note doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
-                                    uint32_t words, const char *cause)
+static imp_finding_note doubt_word(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                   const char *word, const char *cause)
 {
     char quoted[PF_WORD_BYTES];
+    const char *flags = "";
 
-    if (!words)
-        return (imp_finding_note){0};
-    const char *word = wk_first_null_word(words), *flags = "";
     for (const char *at = table->dialect.null_token; at; at = at[0] ? at + 1 : NULL) { /* the flag replaces them */
         const int length = (int)strcspn(at, "\n");
         flags = imp_format(job, "%s --null %s", flags, pf_word(quoted, imp_format(job, "%.*s", length, at)));
@@ -577,25 +600,49 @@ static imp_finding_note doubt_words(imp_job *job, const imp_table *table, const 
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words)
 {
-    return doubt_words(job, table, type, column, words, "as null in other columns");
+    if (!words)
+        return (imp_finding_note){0};
+    return doubt_word(job, table, type, column, wk_first_null_word(words), "as null in other columns");
+}
+
+/* Of a column for which is_text_by_placeholders holds. */
+static imp_finding_note doubt_placeholder(imp_job *job, const imp_table *table, const char *type, const char *column,
+                                          const imp_values *values)
+{
+    const char *word = imp_format(job, "%.*s", (int)sizeof values->placeholder, values->placeholder);
+
+    if (values->kinds == BIT(WK_CELL_BARE))
+        return doubt_word(job, table, type, column, word, "then the column's other values are text too");
+    return (imp_finding_note){OP_WARN_WORD_AS_NULL,
+                              imp_format(job,
+                                         "%s: column %s: \"%s\" is text, so the column's other values would be stored "
+                                         "as text too; if it is null, write null in the file, and otherwise add %s",
+                                         table->given.path, column, word, imp_type_flag(job, type, column, "string"))};
 }
 
 /* A single value shows nothing, or no row about Namibia could be the first. Then imp_doubt_later_numbers asks. */
 imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                       const imp_values *values)
 {
+    if (is_text_by_placeholders(job, table, values))
+        return doubt_placeholder(job, table, type, column, values);
     if (values->count < 2 || !has_only_words(values))
         return (imp_finding_note){0};
-    return doubt_words(job, table, type, column, values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE),
-                       "the column has no other value, so later numbers would be text too");
+    return doubt_word(job, table, type, column, wk_first_null_word(values->words & ~(WK_WORD_BLANK | WK_WORDS_SURE)),
+                      "the column has no other value, so later numbers would be text too");
+}
+
+bool imp_has_numbers_or_dates(imp_job *job, const imp_table *table, const imp_values *values)
+{
+    const bool has_own_type = values->typed > 0 && imp_values_type(values) != ST_STRING;
+
+    return has_own_type || is_text_by_placeholders(job, table, values) || imp_find_spelling(job, table, values).options;
 }
 
 imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
                                          const imp_values *values, st_guess guess)
 {
-    const bool has_own_type = values->typed > 0 && imp_values_type(values) != ST_STRING;
-
-    if (!has_own_type && !imp_find_spelling(job, table, values).options)
+    if (!imp_has_numbers_or_dates(job, table, values))
         return (imp_finding_note){0};
     if (!(guess & ST_GUESS_WORDS))
         return (imp_finding_note){OP_WARN_VALUE_UNFIT,
@@ -607,7 +654,7 @@ imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, c
         OP_WARN_WORD_AS_NULL,
         imp_format(job,
                    "%s: column %s would be stored as text, only because its first file had a word "
-                   "such as NA; if that was null, drop the property with `schema apply` and add "
+                   "such as NA or unknown; if that was null, drop the property with `schema apply` and add "
                    "--evolve, and otherwise add %s",
                    table->given.path, column, imp_type_flag(job, type, column, "string"))};
 }

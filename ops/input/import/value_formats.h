@@ -9,6 +9,7 @@
  *   | may be a spreadsheet's numbers for dates          | raises a doubt                              |
  *   | have another unit, such as $, than stored ones    | raises a doubt                              |
  *   | are text, with a word that is null in other ones  | raises a doubt                              |
+ *   | are text only by placeholders, such as unknown    | raises a doubt                              |
  *
  * None of this applies to a column whose type is stated. The callers never convert a key, or a property that holds text.
  */
@@ -41,7 +42,10 @@ const char *imp_put_type_item(imp_job *job, const char *items, const char *item)
  * (store/schema/guess.h). `type` may be NULL. */
 bool imp_was_inferred(const imp_job *job, const st_type_def *type);
 wk_codes imp_choose_codes(const imp_job *job, const st_type_def *type); /* for the rows of a stored type, or NULL */
-void imp_mark_guesses(imp_job *job);        /* gives the new properties of job->schema theirs */
+void imp_mark_guesses(imp_job *job);                      /* gives the new properties of job->schema theirs */
+bool imp_is_placeholder(const char *text, size_t length); /* such as unknown */
+/* Do the values include text without a digit, and is all such text a placeholder such as unknown? */
+bool imp_has_only_placeholders(const imp_values *values);
 bool imp_guards_floats(const imp_job *job); /* is neither a lost zero nor a rounded value allowed? */
 st_guess imp_make_guess(st_type type,
                         const imp_values *values); /* for a property of text or numbers, from its first values */
@@ -106,6 +110,8 @@ typedef struct imp_floats { /* a property whose values become floats */
     const char *options; /* of its spelling; NULL */
 } imp_floats;
 
+/* Would the values be numbers, dates or bools in a new property, once their placeholders are null? */
+bool imp_has_numbers_or_dates(imp_job *job, const imp_table *table, const imp_values *values);
 /* Of a later file, for a property of unproven text (imp_has_unproven_text) with this guess. */
 imp_finding_note imp_doubt_later_numbers(imp_job *job, const imp_table *table, const char *type, const char *column,
                                          const imp_values *values, st_guess guess);
@@ -120,7 +126,8 @@ imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char
 /* Of a column of text that has some of the `words` that are null elsewhere in its file. */
 imp_finding_note imp_doubt_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                  uint32_t words);
-/* Of the first values of a property, if all are words such as NA. It may be empty, or be about North America. */
+/* Of the first values of a property, if all are words such as NA. It may be empty, or be about North America.
+ * Also if nothing but placeholders such as unknown makes text of its numbers or dates. */
 imp_finding_note imp_doubt_only_words(imp_job *job, const imp_table *table, const char *type, const char *column,
                                       const imp_values *values);
 /* Of the first values of a property in a load by type, which applies no format that it has to find. */

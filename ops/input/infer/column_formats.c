@@ -107,13 +107,16 @@ static sluice_status check_first_values(imp_inference *in, const imp_table *tabl
     PF_TRY(add_doubt(in, imp_doubt_serials(job, table, type->name, property->name, values), err));
     if (property->type != ST_STRING || is_key(job, type, property))
         return SLUICE_OK;
+    if (imp_has_only_placeholders(values) &&
+        (!values->has_other_spelling || imp_has_numbers_or_dates(job, table, values)))
+        PF_TRY(imp_need_all_rows(job, err)); /* numbers or other text may follow the sample */
     PF_TRY(add_doubt(in, imp_doubt_only_words(job, table, type->name, property->name, values), err));
     if (!job->as_loaded || imp_ends_in_id(property->name))
         return SLUICE_OK;
     return add_doubt(in, imp_doubt_unstated_format(job, table, type->name, property->name, values), err);
 }
 
-/* Doubts about values without a word, for a property that the graph has. */
+/* Doubts about values that have no word but placeholders, for a property that the graph has. */
 static sluice_status check_later_values(imp_inference *in, const imp_table *table, const imp_type *type,
                                         const st_type_def *home, const st_property *stored,
                                         const imp_property *property, sluice_error *err)
@@ -151,7 +154,7 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
         return imp_refuse_stated_type(table, type->name, property->name, stored->type, err);
     if (!property->declared && is_untyped && imp_is_stored(property))
         PF_TRY(check_first_values(in, table, type, property, err));
-    else if (!property->declared && stored && !property->values.has_word)
+    else if (!property->declared && stored && !property->values.has_meaningful_word)
         PF_TRY(check_later_values(in, table, type, home, stored, property, err));
     if (property->declared || job->schema_only || !imp_is_stored(property))
         return check_digits(in, type, property, stored, &given, err);
