@@ -33,7 +33,7 @@ static clearance *find_clearance(const co_run *run)
 
 static bool is_eligible(const co_run *run)
 {
-    return co_run_is_small(run) && pf_volume_has_regions(run->volume) && !run->write.attempt &&
+    return co_run_is_small(run) && pf_volume_has_regions(run->volume) && !run->write.attempt && !run->request.creates &&
            st_graph_mode(run->write.graph) == ST_MODE_OPTIMISTIC;
 }
 
@@ -47,7 +47,7 @@ bool co_clearance_may_apply(const co_run *run)
 
 bool co_clearance_covers(const co_run *run)
 {
-    return find_clearance(run)->incarnation == run->incarnation && run->target.publish == co_run_append;
+    return find_clearance(run)->incarnation == run->incarnation;
 }
 
 /* Releases that announce nothing cannot write a log of this format. Exclusive admission shows that none is in mid-write. */

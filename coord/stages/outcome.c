@@ -285,6 +285,8 @@ sluice_status co_outcome_in_control(co_run *run, sluice_error *err)
     if (!found && (status == SLUICE_OK || status == SLUICE_IDEMPOTENCY_CONFLICT))
         PF_TRY(search_first_commit(run, err));
     if (status != SLUICE_OK && !run->done) {
+        if (cause.committed == SLUICE_UNKNOWN) /* its receipt has expired */
+            run->committed = run->acknowledged = SLUICE_UNKNOWN;
         if (err)
             *err = cause;
         return status;
@@ -398,10 +400,10 @@ sluice_status co_outcome_rule_out_in_control(co_run *run, sluice_status failed, 
     PF_TRY(may_be_pending(run, &pending, err));
     if (pending)
         return SLUICE_OK;
-    sluice_status status = co_run_request_known(run)
-                               ? co_outcome_in_control(run, err)
-                               : co_receipt_look_up(run->write.graph, &run->request.operation, false, NULL,
-                                                    run->request.branch, &found, &receipt, err);
+    sluice_status status = co_run_request_known(run) ? co_outcome_in_control(run, err)
+                                                     : co_receipt_look_up(run->write.graph, &run->request.operation,
+                                                                          run->request.operation_given, NULL,
+                                                                          run->request.branch, &found, &receipt, err);
     if (status != SLUICE_OK && status != SLUICE_ALREADY_EXISTS) /* a branch of that name, and no receipt */
         return status;
     if (!found && !co_run_request_known(run))
@@ -437,6 +439,8 @@ sluice_status co_outcome_after_failure(co_run *run, sluice_status failed, sluice
         return SLUICE_OK;
     }
     if (status == SLUICE_IDEMPOTENCY_CONFLICT) {
+        if (cause.committed == SLUICE_UNKNOWN)
+            run->committed = run->acknowledged = SLUICE_UNKNOWN;
         if (err)
             *err = cause;
         return status;

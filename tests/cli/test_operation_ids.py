@@ -181,7 +181,7 @@ except sluice.SluiceError as error:
             self.evict_control_receipts()
             for words in retries:
                 self.expect_refusal(None, *words)
-            self.refused(9, *load)
+            self.expect_refusal(None, *load)
             self.done("gc", "G")
         self.assertEqual([self.done(kind, "list", "G", "--json").out for kind in ("branch", "checkpoint")], names)
         self.done("backup", "G", "copy")

@@ -154,7 +154,6 @@ static void set_failpoint(const char *setting)
 {
     sluice_error err = {0};
     assert_int_equal(setenv("SLUICE_FAILPOINT", setting, 1), 0);
-    pf_failpoints_forget();
     ASSERT_OK(pf_failpoints_init(&err));
 }
 
@@ -187,6 +186,9 @@ static void a_publisher_that_cannot_write_the_stamp_removes_the_region(void **st
     set_failpoint("");
     ASSERT_OK(status);
     lk_lockfile_close(locks);
+    pf_stat emptied;
+    ASSERT_OK(pf_stat_path(volume_of(fixture), LOCKS, &emptied, &err));
+    assert_int_equal(emptied.size, 0);
     assert_false(commits_cleared(fixture));
 }
 
@@ -201,8 +203,7 @@ static void a_cancellation_is_final(void **state)
     sluice_error err = {0};
     sluice_batch *batch = NULL;
     unsigned calls = 0;
-    const sluice_write_options options = {
-        .size = sizeof options, .cancelled = cancel_at_second_call, .context = &calls};
+    const sluice_write_options options = {.cancelled = cancel_at_second_call, .context = &calls};
     ASSERT_OK(sluice_batch_new(&batch, &err));
     ASSERT_OK(sluice_batch_json(batch, INSERT(1), strlen(INSERT(1)), &err));
     ASSERT_FAILS(SLUICE_CANCELLED, sluice_commit(fixture->graph, batch, &options, NULL, &err));

@@ -3,6 +3,7 @@
 #include "adapters/common/deletes.h"
 #include "adapters/merge/rows/merge_endpoints.h"
 #include "adapters/merge/rows/merge_rows.h"
+#include "store/labels/element_text.h"
 
 static bool intersects(const st_row_set *a, const st_row_set *b)
 {
@@ -182,14 +183,15 @@ void mrg_groups_close(mrg_groups *all)
     pf_buffer_free(&all->text);
 }
 
-/* Zero unless the table holds several. */
-static uint64_t hash_relationship_type(const st_type_def *type, const st_row_cursor *at)
+static sluice_status group_by_endpoints(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row,
+                                        sluice_error *err)
 {
-    const int column = st_label_column(type);
-    if (column < 0 || st_column_is_null(&at->columns[column], at->row))
-        return 0;
-    const st_datum name = st_column_datum(&at->columns[column], at->row);
-    return pf_xxh64_of(name.bytes, name.length);
+    row->group = mrg_hash_endpoints(at);
+    if (!st_type_stores_labels(all->table.type))
+        return SLUICE_OK;
+    PF_TRY(st_element_labels((st_element){at->reader, row->place}, &all->text, err)); /* its relationship type */
+    row->group += pf_xxh64_of(all->text.data, all->text.length);
+    return SLUICE_OK;
 }
 
 static sluice_status find_group(mrg_groups *all, const st_row_cursor *at, mrg_changed_row *row, sluice_error *err)
@@ -203,8 +205,7 @@ static sluice_status find_group(mrg_groups *all, const st_row_cursor *at, mrg_ch
         return SLUICE_OK;
     if (!all->table.type->edge)
         return mrg_hash_values(all->job, &all->table, at, &all->text, &row->group, err);
-    row->group = mrg_hash_endpoints(at) + hash_relationship_type(all->table.type, at);
-    return SLUICE_OK;
+    return group_by_endpoints(all, at, row, err);
 }
 
 static sluice_status add_row(mrg_groups *all, const st_row_cursor *at, mrg_changed_row row, sluice_error *err)
