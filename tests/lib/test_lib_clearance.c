@@ -165,6 +165,7 @@ static void a_failed_segment_switch_ends_the_clearance(void **state)
     sluice_error err = {0};
     sluice_graph *other = NULL;
     (void)snprintf(large, sizeof large, "{\"op\":\"insert\",\"node\":\"Note\",\"set\":{\"text\":\"%012500d\"}}\n", 0);
+    (void)lib_commit(fixture->graph, NOTE); /* so that the large records do not fill the segment exactly */
     set_failpoint("segment.after_current_write=error");
     for (unsigned i = 0; try_commit(fixture->graph, large, &err) == SLUICE_OK; i++)
         assert_true(i < 100);

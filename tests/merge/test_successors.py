@@ -282,7 +282,7 @@ class GeneratedKeys(ProgramTest):
 
 
 class Untraced(ProgramTest):
-    """A load has removed a row that the other branch changed or deleted, and has added rows that may be its new version."""
+    """A load has removed a row that the other branch edited, and has added rows that may be its new version."""
 
     def setUp(self) -> None:
         super().setUp()
@@ -392,7 +392,8 @@ class Untraced(ProgramTest):
         self.edit("MATCH (n) DELETE n")
         for row in "b,6", "c,5":
             self.replace("loader", N=f"k,v\n{row}\n")
-            self.assertIn("conflict divergent-replace", self.run_program("merge", "G", "loader", "--into", "editor").out)
+            refusal = self.run_program("merge", "G", "loader", "--into", "editor")
+            self.assertIn("conflict divergent-replace", refusal.out)
         self.check([], "--pair", "N.v", wins="editor")
 
     def test_choosing_the_load_discards_the_other_version(self) -> None:
