@@ -33,7 +33,7 @@
 #define ST_LINK_DIRECTED (UINT64_C(1) << 14) /* the lowest bit of the mark */
 #define ST_LINK_COMPLETE (UINT64_C(1) << 15) /* the next: the id is not partial */
 
-#define ST_PARALLEL_MARK UINT64_C(0x1C6D9)
+#define ST_PARALLEL_MASK (UINT64_C(0x1FFFF) << 14)
 
 #define ST_ID_UNDIRECTED   (UINT64_C(1) << 29) /* the pattern matches a relationship in either direction */
 #define ST_ID_PARTIAL_MASK (UINT64_C(0x1FF) << 20)
@@ -82,14 +82,21 @@ static inline uint64_t st_link_id(uint64_t sum, st_pattern_link link, st_pattern
            (unsigned)link.creates[1] << 1 | (unsigned)link.creates[0];
 }
 
+/* It depends on the id's other bits, so consecutive ids do not have it together by chance. */
+static inline uint64_t st_parallel_mark(uint64_t id)
+{
+    return (st_mix(id & ~ST_PARALLEL_MASK) & ST_PARALLEL_MASK) | UINT64_C(1) << 30;
+}
+
 static inline uint64_t st_parallel_id(uint64_t random)
 {
-    return (uint64_t)(uint32_t)(random >> 14) << 31 | ST_PARALLEL_MARK << 14 | (random & 0x3FFF);
+    const uint64_t id = (uint64_t)(uint32_t)(random >> 14) << 31 | (random & 0x3FFF);
+    return id | st_parallel_mark(id);
 }
 
 static inline bool st_id_is_parallel(uint64_t id)
 {
-    return (id >> 14 & 0x1FFFF) == ST_PARALLEL_MARK;
+    return (id & ST_PARALLEL_MASK) == st_parallel_mark(id);
 }
 
 static inline uint64_t st_link_without_traits(uint64_t id)

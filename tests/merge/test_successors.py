@@ -363,12 +363,21 @@ class Untraced(ProgramTest):
             self.done("query", "G", "MATCH (a {k: 'a'}), (b {k: 'b'}) CREATE (a)-[:K {v: 9}]->(b)", "--branch", branch)
         self.assertIn("conflict look-alike", self.run_program("merge", "G", "loader", "--into", "editor").out)
 
+    def test_the_first_of_parallel_relationships_is_no_twin_of_another(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (:L {k: 'a'}), (:L {k: 'b'})")
+        for branch, first in ("loader", 1), ("editor", 3):
+            self.replace(branch, "sync", K=f"from,to,v\na,b,{first}\n")
+            self.replace(branch, "sync", K=f"from,to,v\na,b,{first}\na,b,{first + 1}\n")
+        self.check([1, 2, 3, 4], pattern="()-[x]->()")
+
     def test_a_relationship_that_gains_a_unique_value(self) -> None:
         self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
                    "CREATE (:L {k: 'a'})-[:K {w: 1}]->(:L {k: 'b'})")
         self.replace("loader", "sync", K="from,to,w,v\na,b,1,7\n")
         self.edit("MATCH ()-[r]->() DELETE r")
         self.check_untraced([7], "()-[x]->()")
+        self.replace("loader", "sync", K="from,to,w,v\na,b,1,7\na,b,9,\n")
+        self.check(UNTRACED, wins="editor")
 
     def test_a_unique_value_identifies_a_relationship(self) -> None:
         self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",

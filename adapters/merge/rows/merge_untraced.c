@@ -46,12 +46,10 @@ typedef struct tracing {
     table_facts *tables;
 } tracing;
 
-static sluice_status count_group(void *context, mrg_changed_row *first, const mrg_changed_row *end, sluice_error *err)
+static void count_rows(table_facts *facts, const mrg_changed_row *first, const mrg_changed_row *end)
 {
-    table_facts *facts = context;
     uint64_t counts[MRG_ROLES] = {0}, places[MRG_ROLES] = {0};
     identities identity = first->identities > 0 ? ONE : NONE;
-    (void)err;
     for (const mrg_changed_row *row = first; row < end; row++) {
         counts[row->role]++;
         if (row->identities > 1)
@@ -70,6 +68,17 @@ static sluice_status count_group(void *context, mrg_changed_row *first, const mr
         facts->has_stray[identity] = true;
         if (identity != ONE)
             facts->stray_place = places[MRG_ROW_ADDED];
+    }
+}
+
+/* Without an identity, only an equal row is certainly a successor. Another edge between the same nodes need not be. */
+static sluice_status count_group(void *context, mrg_changed_row *first, const mrg_changed_row *end, sluice_error *err)
+{
+    (void)err;
+    for (const mrg_changed_row *run = first, *next = first; run < end; run = next) {
+        while (next < end && (first->identities > 0 || next->values == run->values))
+            next++;
+        count_rows(context, run, next);
     }
     return SLUICE_OK;
 }

@@ -298,54 +298,6 @@ static sluice_status match_named(mrg_matcher *m, uint64_t parts, sluice_error *e
     return SLUICE_OK;
 }
 
-/* ---- parallel relationships that syncs have added ---- */
-
-static sluice_status note_parallel(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
-{
-    (void)row, (void)err;
-    *(bool *)context |= st_id_is_parallel(identity->id);
-    return SLUICE_OK;
-}
-
-/* The first of them may have been alone when it was added, and then has its relationship type as its pattern. */
-static sluice_status offer_parallel(void *context, mrg_ref row, const mrg_identity *identity, sluice_error *err)
-{
-    mrg_pairing *pairing = context;
-    mrg_twins *all = pairing->m->all;
-    mrg_element element;
-    uint64_t sum = 0, term = 0;
-    bool is_synced = st_id_is_parallel(identity->id);
-    const bool may_have_pattern = st_id_may_have_pattern(identity->id);
-    const st_type_def *type = &all->schema->types[row.type];
-    if (!type->edge || !st_has_generated_key(type) || (!is_synced && !may_have_pattern))
-        return SLUICE_OK;
-    PF_TRY(mrg_twin_element(all, row, &element, err));
-    for (const mrg_item *item = element.items; item < element.items + element.count && item->kind != MRG_TWIN; item++) {
-        PF_TRY(mrg_item_term(&all->room, item, &term, err));
-        sum += term;
-        is_synced |= may_have_pattern && item->kind == MRG_LABEL && (uint32_t)term == st_id_fingerprint(identity->id);
-    }
-    return is_synced ? mrg_offer(pairing, row, mrg_between(identity, sum), 0, err) : SLUICE_OK;
-}
-
-static sluice_status offer_parallels(mrg_pairing *pairing, void *context, uint32_t side, sluice_error *err)
-{
-    (void)context;
-    return mrg_visit_sets(pairing->m->all, side, pairing->m->all->added, offer_parallel, pairing, err);
-}
-
-static sluice_status match_parallels(mrg_matcher *m, uint64_t parts, sluice_error *err)
-{
-    mrg_twins *all = m->all;
-    bool has_any = false;
-    for (uint32_t i = 0; i < all->schema->type_count && !has_any; i++) {
-        const st_type_def *type = &all->schema->types[i];
-        for (uint32_t side = 0; side < MRG_ANCESTORS && type->edge && st_has_generated_key(type); side++)
-            PF_TRY(mrg_visit(all, side, i, *mrg_added_rows(all, side, i), note_parallel, &has_any, err));
-    }
-    return has_any ? mrg_pair_up(m, parts, offer_parallels, NULL, err) : SLUICE_OK;
-}
-
 /* ---- rows that cannot have a twin ---- */
 
 static bool has_fixed_labels(const st_type_def *type)
@@ -450,7 +402,7 @@ static sluice_status match(mrg_matcher *m, sluice_error *err)
     if (m->all->schema->open)
         PF_TRY(mrg_pair_up(m, parts, offer_values, NULL, err));
     if (m->edges)
-        PF_TRY(match_parallels(m, parts, err));
+        PF_TRY(mrg_match_parallels(m, parts, err));
     PF_TRY(mrg_drop_paired(m->all, m->patterned, err));
     PF_TRY(mrg_pair_up(m, parts, offer_patterns, &patterns, err));
     PF_TRY(match_named(m, parts, err));

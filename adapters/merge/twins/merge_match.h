@@ -5,7 +5,7 @@
  * | step | the rows                                                                      | file             |
  * |------|-------------------------------------------------------------------------------|------------------|
  * | 1    | have the same value of a unique rule, in an open graph                        | merge_match.c    |
- * |      | or are equal parallel relationships that syncs have added                     | merge_match.c    |
+ * |      | or are equal parallel relationships that syncs have added                     | merge_parallel.c |
  * | 2    | were made by MERGE from the same labels and properties, which both still have | merge_match.c    |
  * | 3    | agree in a pattern that the caller has named (merge_named.h)                  | merge_match.c    |
  * | 4    | are as in 2, but edges in opposite directions, and neither pattern had one    | merge_match.c    |
@@ -82,6 +82,9 @@ sluice_status mrg_visit_unique(const mrg_matcher *m, uint32_t side, mrg_unique_f
 /* Do the caller's patterns say what identifies both rows, and do the rows agree in one of them? */
 sluice_status mrg_compare_named(mrg_matcher *m, const mrg_ref rows[MRG_ANCESTORS], bool *ret_named, bool *ret_agree,
                                 sluice_error *err);
+
+/* merge_parallel.c: it also removes from m->patterned the relationships that have become one of several. */
+sluice_status mrg_match_parallels(mrg_matcher *m, uint64_t parts, sluice_error *err);
 
 /* merge_paths.c: fills links, link_shapes and path_nodes, and does step 5. */
 sluice_status mrg_match_equal_paths(mrg_matcher *m, sluice_error *err);
