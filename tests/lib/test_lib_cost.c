@@ -13,6 +13,9 @@
 #define CALLS 27u
 #define BYTES 12000u
 
+#define REGION_STREAK   16u /* commits after which a handle seeks a clearance (coord/stages/clearance.h), */
+#define CLEARANCE_CALLS 12u /* which takes up to so many calls more */
+
 static void a_commit_after_others_is_one_flush_and_reads_no_history(void **state)
 {
     lib_fixture *fixture = *state;
@@ -34,7 +37,7 @@ static void a_commit_after_others_is_one_flush_and_reads_no_history(void **state
         assert_int_equal(made->file_syncs, 1);
         assert_int_equal(made->directory_syncs, 0);
         assert_int_equal(made->creates, 0);
-        assert_true(made->calls <= CALLS);
+        assert_true(made->calls <= CALLS + (i < REGION_STREAK ? 0 : CLEARANCE_CALLS));
         assert_true(made->bytes_written <= 32768);
         assert_true(made->bytes_read <= BYTES);
         assert_true(made->bytes_read <= 2 * first_read); /* with a record of each commit before, it would grow */
