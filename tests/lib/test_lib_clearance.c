@@ -104,11 +104,10 @@ static void so_does_a_guard(void **state)
 static void a_change_that_is_not_announced_is_found_at_the_expiry(void **state)
 {
     lib_fixture *fixture = *state;
-    assert_int_equal(unsetenv("SLUICE_TEST_CLEARANCE_MS"), 0);
-    for (unsigned i = 0; i < WARM_UP; i++)
-        (void)lib_commit(fixture->graph, NOTE);
+    assert_int_equal(setenv("SLUICE_TEST_CLEARANCE_MS", "1000", 1), 0);
+    obtain_clearance(fixture);
     create_fence_silently(fixture);
-    pf_sleep_until(pf_deadline_in_ms(101).monotonic_ns);
+    pf_sleep_until(pf_deadline_in_ms(1001).monotonic_ns);
     assert_fenced(fixture);
 }
 
