@@ -10,6 +10,38 @@
 #define LOCK_MS     5000
 #define KEY_LOCK_MS 2000 /* for a killed copier to exit, with its credential process */
 
+/* The document must have a token with the same digest. */
+static const st_node *find_settings(const host_document *document, const host_token *token)
+{
+    const host_tokens *tokens = &document->config.tokens;
+    const host_token *found = host_token_find(tokens, &token->digest);
+    const st_node *settings = op_member_first(document->settings, "tokens");
+    PF_ALWAYS(found);
+    for (const host_token *each = tokens->items; each < found; each++) /* they were parsed in this order */
+        settings = settings->next;
+    return settings;
+}
+
+/* Writes the narrower version of each token that both have. It omits a token of which each version allows something more.
+ * Returns how many tokens of `other` it omits. */
+static uint64_t put_common_tokens(st_json *json, const host_document *preferred, const host_document *other)
+{
+    uint64_t omitted = 0;
+    op_put_array(json, "tokens");
+    for (uint32_t i = 0; i < other->config.tokens.count; i++) {
+        const host_token *token = &other->config.tokens.items[i];
+        const host_token *version = host_token_find(&preferred->config.tokens, &token->digest);
+        if (version && host_token_is_still_granted(version, &other->config.tokens))
+            op_put_node(json, find_settings(preferred, token));
+        else if (host_token_is_still_granted(token, &preferred->config.tokens))
+            op_put_node(json, find_settings(other, token));
+        else
+            omitted++;
+    }
+    st_json_array_end(json);
+    return omitted;
+}
+
 /* Both of these return whether they have omitted any. */
 static bool put_tokens(st_json *json, const host_document *own, const host_graph_config *granted)
 {
@@ -42,6 +74,25 @@ static bool put_users(st_json *json, const char *name, const host_users *own, co
     }
     st_json_array_end(json);
     return omits;
+}
+
+sluice_status host_entry_intersect(host_transfer *transfer, const host_document *saved, const host_document *own,
+                                   pf_buffer *entry, sluice_error *err)
+{
+    const host_graph_config *granted = &own->config;
+    pf_buffer patch = {0};
+    st_json json;
+    st_json_begin(&json, &patch);
+    st_json_object(&json);
+    transfer->call->revoked += put_common_tokens(&json, own, saved);
+    (void)put_users(&json, "uids", &saved->config.users, &granted->users, &granted->users);
+    (void)put_users(&json, "readers", &saved->config.readers, &granted->readers, &granted->users);
+    st_json_object_end(&json);
+    sluice_status status = st_json_end(&json, false, err);
+    if (status == SLUICE_OK)
+        status = host_document_patch(saved, saved->config.name, &patch, entry, err);
+    pf_buffer_free(&patch);
+    return status;
 }
 
 static sluice_status write_reduced(host_transfer *transfer, const char *key, bool is_live, const host_document *own,

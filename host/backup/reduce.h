@@ -9,6 +9,10 @@
 
 #include "host/backup/archive.h"
 
+/* Appends the entry `saved`, with only the access that `own` grants too. It is for two versions whose order is unknown. */
+sluice_status host_entry_intersect(host_transfer *transfer, const host_document *saved, const host_document *own,
+                                   pf_buffer *entry, sluice_error *err);
+
 /* In an editor: keeps takeovers away from a pending graph, and finds whether it still has its mark. The caller
  * closes *ret_lock, also after an error. */
 sluice_status host_lock_out_takeover(pf_volume *catalog, const char *id, pf_file **ret_lock, bool *ret_marked,

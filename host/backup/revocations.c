@@ -16,7 +16,7 @@
  */
 #include "host/access/access.h"
 #include "host/access/withdrawn.h"
-#include "host/backup/archive.h"
+#include "host/backup/reduce.h"
 #include "host/disk/ancestry.h"
 #include "host/disk/entry.h"
 #include "host/disk/pending.h"
@@ -255,17 +255,14 @@ sluice_status host_revocations_apply(host_transfer *transfer, const host_record 
     host_known_entry known = {.trace = HOST_IN_TOMBSTONE}; /* a kept graph has its entry back by now */
     latest_state latest = {0};
     host_document saved = {0};
-    st_tree *patch = NULL;
     sluice_status status;
     memcpy(known.id, record->key, sizeof known.id);
     PF_TRY(read_entry(transfer->catalog, &known, &latest, &(bool){false}, err));
     if (!latest.entry.tree)
         return pf_buffer_append(entry, record->entry.data, record->entry.length, err);
     PF_GOTO(status, done, host_document_parse(record->key, &record->entry, &saved, err));
-    PF_GOTO(status, done, make_patch(transfer, &saved, &latest, &patch, err));
-    status = host_document_encode(saved.config.name, saved.settings, st_tree_root(patch), entry, err);
+    status = host_entry_intersect(transfer, &saved, &latest.entry, entry, err);
 done:
-    st_tree_free(patch);
     host_document_free(&saved);
     host_document_free(&latest.entry);
     return status;

@@ -337,7 +337,7 @@ static sluice_status set_kept_until(host_transfer *transfer, const host_entry *l
 static sluice_status update_removed_entry(host_transfer *transfer, const host_record *record, sluice_error *err)
 {
     host_document own = {0}, recorded = {0};
-    pf_buffer text = {0};
+    pf_buffer text = {0}, common = {0};
     bool is_newer = false;
     sluice_status status = host_entry_read_last(transfer->catalog, record->key, true, &text, &(bool){false}, err);
     if (status == SLUICE_NOT_FOUND) {
@@ -354,12 +354,16 @@ static sluice_status update_removed_entry(host_transfer *transfer, const host_re
         status = err->code;
         goto done;
     }
-    if (is_newer || host_document_parse(record->key, &text, &own, NULL) != SLUICE_OK ||
-        host_settings_withdraw_access(&own.config, &recorded.config))
+    if (is_newer || host_document_parse(record->key, &text, &own, NULL) != SLUICE_OK) {
         status = host_replace_removed_entry(transfer->catalog, record->key, &record->entry, err);
+    } else if (host_settings_withdraw_access(&own.config, &recorded.config)) {
+        PF_GOTO(status, done, host_entry_intersect(transfer, &recorded, &own, &common, err));
+        status = host_replace_removed_entry(transfer->catalog, record->key, &common, err);
+    }
 done:
     host_document_free(&own);
     host_document_free(&recorded);
+    pf_buffer_free(&common);
     pf_buffer_free(&text);
     return status;
 }

@@ -340,6 +340,23 @@ class CopiedWithdrawals(MachinesTest):
         b.boot()
         self.assertEqual([each["role"] for each in b.operator.show("t")["tokens"]], ["read"])
 
+    def test_a_standby_that_died_before_noting_a_revision_follows_a_narrowing(self) -> None:
+        a, b = self.machine(), self.machine(lag_seconds=0.1)
+        a.boot()
+        token = a.tenant("t", 1, uids=[4321, 4322])
+        a.run_host("backup")
+        entry_path = b.path(f"tenants/{a.operator.show('t')['entry']}.json")
+        b.boot("--standby", failpoint="host_restore.after_entry=stop")
+        b.until("it has the entry", lambda: os.path.exists(entry_path))
+        b.kill()
+        a.command("tenant", "grant", "t", "app", "--sha256", digest(token), "--socket", a.socket_path)
+        a.operator.update("t", uids=[4322])
+        a.kill()
+        b.run_host("promote")
+        b.boot()
+        shown = b.operator.show("t")
+        self.assertEqual(([each["role"] for each in shown["tokens"]], shown["settings"]["uids"]), (["read"], [4322]))
+
     def promote_without_copy(self, has_files: bool = True, **backup: float) -> tuple[Machine, dict[str, str], str]:
         """Returns a host on which t's copy is pending, t's tokens, and the key of the copy's record.
 
