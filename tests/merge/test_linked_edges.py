@@ -145,5 +145,98 @@ class Linked(ProgramTest):
         self.assertEqual(self.cities(), {1: 1, 2: 1})
 
 
+class Keyless(ProgramTest):
+    """A sync gives new row ids to all linked nodes without a key, and their edges follow the version that a merge keeps."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.numbers = itertools.count()
+        self.done("import", "G", self.write("City.csv", "id,name\n1,Oslo\n2,Rome\n3,Bern\n"),
+                  self.shops("a,1,0", "b,1,0", "c,2,0"), "--key", "Shop=", "--link", "Shop.city=City:IN")
+        for name in "one", "two":
+            self.done("branch", "create", "G", name)
+
+    def shops(self, *rows: str) -> str:
+        return self.write("Shop.csv", "\n".join(("name,city,staff", *rows, "")))
+
+    def sync(self, branch: str, *rows: str, options: tuple = ()) -> None:
+        self.done("import", "G", self.shops(*rows), "--mode", "sync", "--branch", branch, *options)
+
+    def edit(self, statement: str) -> None:
+        self.done("query", "G", statement, "--branch", "two")
+
+    def rows(self, branch: str) -> list[str]:
+        """Checks that each shop has the edge of its column."""
+        statement = "MATCH (s:Shop) RETURN s.name AS n, s.city AS c, s.staff AS s, [(s)-[:IN]->(c) | c.id] AS edges"
+        found = self.done("query", "G", statement, "--branch", branch, "--json").lines
+        self.assertEqual([row["edges"] for row in found], [[row["c"]] for row in found])
+        return sorted(f"{row['n']},{row['c']},{row['s']}" for row in found)
+
+    def check(self, expected: list[str] | str, *options: str, wins: str | None = None) -> None:
+        """In both directions, the merge gives these rows, or a refusal with this text."""
+        for source, target in ("one", "two"), ("two", "one"):
+            into = f"b{next(self.numbers)}"
+            rule = ("--on-conflict", "theirs" if wins == source else "ours") if wins else ()
+            self.done("branch", "create", "G", into, "--from", target)
+            merge = self.run_program("merge", "G", source, "--into", into, *options, *rule)
+            if isinstance(expected, str):
+                self.assertNotEqual(merge.code, 0)
+                self.assertIn(expected, merge.out + merge.err)
+            else:
+                self.assertEqual((merge.code, self.rows(into)), (0, expected), merge.out + merge.err)
+        self.clean()
+
+    def test_both_sides_sync_the_unchanged_file(self) -> None:
+        for branch in "one", "two":
+            self.sync(branch, "a,1,0", "b,1,0", "c,2,0")
+        self.check(["a,1,0", "b,1,0", "c,2,0"])
+
+    def test_each_sync_changes_another_row(self) -> None:
+        self.sync("one", "a,3,0", "b,1,0", "c,2,0", "d,1,0")
+        self.sync("two", "a,1,0", "b,1,0")
+        self.check(["a,3,0", "b,1,0", "d,1,0"])
+
+    def test_each_sync_covers_another_part(self) -> None:
+        self.sync("one", "a,1,7", "b,1,0", options=("--where", "city = 1"))
+        self.sync("two", "c,2,0", "d,2,0", options=("--where", "city = 2"))
+        self.check(["a,1,7", "b,1,0", "c,2,0", "d,2,0"])
+
+    def test_both_syncs_change_one_row(self) -> None:
+        self.sync("one", "a,2,0", "b,1,0", "c,2,0")
+        self.sync("two", "a,3,0", "b,1,0", "c,2,0")
+        self.check("conflict divergent-replace: Shop")
+        self.check(["a,2,0", "b,1,0", "c,2,0"], wins="one")
+        self.check(["a,3,0", "b,1,0", "c,2,0"], wins="two")
+
+    def test_statements_change_rows_that_a_sync_has_copied(self) -> None:
+        self.sync("one", "a,1,0", "b,1,0", "c,3,0")
+        self.edit("MATCH (s:Shop {name: 'a'}) SET s.staff = 9")
+        self.check(["a,1,9", "b,1,0", "c,3,0"])
+        self.edit("MATCH (s:Shop {name: 'b'}) DETACH DELETE s")
+        self.check(["a,1,9", "c,3,0"])
+
+    def test_a_statement_changes_a_row_that_a_sync_has_changed(self) -> None:
+        self.sync("one", "a,3,0", "b,1,0", "c,2,0")
+        self.edit("MATCH (s:Shop {name: 'a'}) SET s.staff = 9")
+        self.check("conflict divergent-replace: Shop")
+        self.check(["a,3,0", "b,1,0", "c,2,0"], wins="one")
+        self.check(["a,1,9", "b,1,0", "c,2,0"], "--pair", "Shop.name", wins="two")
+
+    def test_a_deleted_edge_does_not_come_back_unnoticed(self) -> None:
+        self.sync("one", "a,1,0", "b,1,0", "c,2,0")
+        self.edit("MATCH (:Shop {name: 'a'})-[r]->() DELETE r")
+        self.check("conflict divergent-replace: IN")
+
+    def test_an_edge_to_a_new_target_is_not_lost_unnoticed(self) -> None:
+        self.done("query", "G", "CREATE (:City {id: 4, name: 'Riga'})", "--branch", "one")
+        for branch in "one", "two":
+            self.sync(branch, "a,4,0", "b,1,0", "c,2,0", options=("--omit-dangling",))
+        refusal = self.run_program("merge", "G", "one", "--into", "two")
+        self.assertIn("some edges IN may be missing", refusal.out + refusal.err)
+        self.assertNotEqual(refusal.code, 0)
+        self.done("merge", "G", "two", "--into", "one")
+        self.assertEqual(self.rows("one"), ["a,4,0", "b,1,0", "c,2,0"])
+
+
 if __name__ == "__main__":
     main()

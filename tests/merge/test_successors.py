@@ -370,6 +370,17 @@ class Untraced(ProgramTest):
             self.replace(branch, "sync", K=f"from,to,v\na,b,{first}\na,b,{first + 1}\n")
         self.check([1, 2, 3, 4], pattern="()-[x]->()")
 
+    def test_one_sync_updates_a_relationship_and_another_makes_it_parallel(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (a:L {k: 'a'})-[:K {v: 1}]->(b:L {k: 'b'}), (b)-[:K {v: 5}]->(a)")
+        self.replace("loader", "sync", K="from,to,v\na,b,1\na,b,2\nb,a,5\n")
+        self.edit("MATCH ()-[r {v: 1}]->() SET r.v = 3")
+        self.check([2, 3, 5], pattern="()-[x]->()")
+        self.replace("editor", "sync", K="from,to,v\na,b,2\nb,a,6\n")
+        self.check("the other has added a parallel one")
+        self.check([1, 2, 6], wins="loader", pattern="()-[x]->()")
+        self.check([2, 6], wins="editor", pattern="()-[x]->()")
+        self.check([2, 2, 6], *DOUBT, pattern="()-[x]->()")
+
     def test_a_relationship_that_gains_a_unique_value(self) -> None:
         self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
                    "CREATE (:L {k: 'a'})-[:K {w: 1}]->(:L {k: 'b'})")

@@ -87,6 +87,16 @@ bool mrg_groups_are_contested(const mrg_groups *all)
     return intersects(all->editor.ids[ST_UPDATED], removed) || intersects(all->editor.ids[ST_DELETED], removed);
 }
 
+sluice_status mrg_groups_select_updates(mrg_groups *all, sluice_error *err)
+{
+    st_row_set **removed = &all->loader.ids[ST_DELETED];
+    PF_TRY(st_row_set_remove_set(all->editor.ids[ST_UPDATED], *removed, err));
+    PF_TRY(st_row_set_add_set(all->editor.ids[ST_INSERTED], all->editor.ids[ST_UPDATED], err));
+    st_row_set_free(*removed);
+    *removed = NULL;
+    return st_row_set_new(removed, err);
+}
+
 /* ---- the identity of a row ---- */
 
 /* A pair that names every property cannot tie a changed node to its earlier version. */

@@ -12,6 +12,7 @@
 #define ADAPTERS_MERGE_ROWS_MERGE_GROUPS_H
 
 #include "adapters/merge/base/merge_named.h"
+#include "adapters/merge/rows/merge_links.h"
 
 #define MRG_DIFFERENCES 3u /* the values of st_difference */
 
@@ -70,10 +71,17 @@ void mrg_groups_close(mrg_groups *groups);
 /* Has the loader removed a row that the editor has updated or deleted? */
 bool mrg_groups_are_contested(const mrg_groups *groups);
 
+/* Makes the visit list the rows that the editor has updated and the loader has kept, in place of the removed rows. They have
+ * their new values, and the role MRG_ROW_UPDATED. */
+sluice_status mrg_groups_select_updates(mrg_groups *groups, sluice_error *err);
+
 /* The rows of a group are sorted by their values, and then by role and id. */
 typedef sluice_status mrg_group_fn(void *context, mrg_changed_row *first, const mrg_changed_row *end,
                                    sluice_error *err);
 sluice_status mrg_groups_visit(mrg_groups *groups, mrg_group_fn *each, void *context, sluice_error *err);
+
+/* merge_untraced.c: lists conflicts. Call it after mrg_find_theirs of the first base for all tables. */
+sluice_status mrg_check_untraced(mrg_job *job, const mrg_links *links, sluice_error *err);
 
 /* Does --on-conflict choose the source, or else the target? */
 static inline bool mrg_chooses(const mrg_job *job, bool source)

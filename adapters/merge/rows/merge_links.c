@@ -288,6 +288,8 @@ static sluice_status settle_edges(following *all, sluice_error *err)
     for (uint32_t side = MRG_TARGET; side <= MRG_SOURCE; side++)
         for (uint32_t i = 0; i < all->job->base_count; i++)
             PF_TRY(judge_side(all, mrg_rows(&all->job->bases[i]), side, err));
+    PF_TRY(mrg_find_overruled_edges(all->job, all->links, table->type, MRG_SOURCE, all->decided[MRG_TARGET], err));
+    PF_TRY(mrg_find_overruled_edges(all->job, all->links, table->type, MRG_TARGET, all->decided[MRG_SOURCE], err));
     if (!table->settled) {
         PF_TRY(st_row_set_new(&table->settled, err));
         PF_TRY(st_row_set_new(&table->conceded, err));

@@ -27,4 +27,13 @@ sluice_status mrg_check_references(mrg_job *job, const mrg_links *links, sluice_
 /* Leaves only `ours` and `theirs` as the rules that a conflict report suggests for a linked column. */
 void mrg_narrow_disputes(const mrg_links *links, co_merge_result *result);
 
+/* merge_link_starts.c. Both do nothing unless the type has the edges of a link whose nodes have no key. */
+
+/* Once the nodes are merged: adds the ids of the edges whose insertion or deletion by this side does not count. */
+sluice_status mrg_find_overruled_edges(mrg_job *job, const mrg_links *links, const st_type_def *edges, uint32_t side,
+                                       st_row_set *ids, sluice_error *err);
+/* Removes from `ids`, which are edges of the first base, those whose start node `side` has deleted. */
+sluice_status mrg_omit_edges_of_deleted_starts(const mrg_job *job, const mrg_links *links, const st_type_def *type,
+                                               st_snapshot *side, st_row_set *ids, sluice_error *err);
+
 #endif

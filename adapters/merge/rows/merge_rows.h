@@ -110,9 +110,6 @@ sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error
 sluice_status mrg_spare_successors(mrg_job *job, const st_type_def *type, st_row_set *const added[MRG_ANCESTORS],
                                    sluice_error *err);
 
-/* merge_untraced.c: lists conflicts. Call it after mrg_find_theirs of the first base for all tables. */
-sluice_status mrg_check_untraced(mrg_job *job, sluice_error *err);
-
 /* merge_decide.c: sets the action, id and marks of the undecided changes, whose targets are known. */
 sluice_status mrg_decide(mrg_job *job, mrg_block *block, sluice_error *err);
 

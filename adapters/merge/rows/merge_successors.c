@@ -18,6 +18,11 @@
  * The conflict covers the loader's changes in the group. If the editor deleted the row, it also covers the editor's new
  * rows there, since one of them may be a successor too.
  * An undo has no conflict in a group that an earlier undo or revert has already restored.
+ *
+ * A sync by label updates a relationship that is alone between its nodes, and matches parallel ones by their values. So if both
+ * sides have loaded, the new value of an updated relationship may also be one that the other side has added beside it. That is
+ * a conflict too, as in a type without a key (merge_values.c).
+ *
  * The search for twins runs earlier, and skips the loader's copies and the rows of these conflicts, which only seem new.
  */
 #include "adapters/common/deletes.h"
@@ -27,6 +32,9 @@
 #include "adapters/merge/rows/merge_rows.h"
 
 #define FOCUS_MAX (16 * mrg_many_rows()) /* rows that the editor has inserted */
+#define PARALLEL_REMEDY                                                                                                \
+    "--on-conflict ours or theirs keeps one branch's version of those relationships; if they are unrelated, pass "     \
+    "--allow replacement-doubtful"
 
 typedef struct matching {
     mrg_groups groups;
@@ -285,12 +293,63 @@ static sluice_status decide(matching *all, void *context, sluice_error *err)
     return mrg_groups_visit(groups, decide_group, all, err);
 }
 
+/* ---- an updated relationship that the other side has made parallel ---- */
+
+static sluice_status decide_parallel_group(void *context, mrg_changed_row *first, const mrg_changed_row *end,
+                                           sluice_error *err)
+{
+    const matching *all = context;
+    mrg_job *job = all->groups.job;
+    const mrg_changed_row *any[MRG_ROLES] = {0};
+    st_table_reader *editor = NULL;
+    for (const mrg_changed_row *row = first; row < end; row++)
+        any[row->role] = row;
+    if (first->identities > 0 || !any[MRG_ROW_UPDATED] || !any[MRG_ROW_ADDED] || any[MRG_ROW_INSERTED])
+        return SLUICE_OK;
+    for (const mrg_changed_row *row = first; row < end; row++)
+        PF_TRY(settle(all->table, row, job->options->rule == CO_MERGE_THEIRS, err));
+    if (job->options->rule != CO_MERGE_FAIL)
+        return SLUICE_OK;
+    PF_TRY(st_table_reader_get(all->groups.editor.snapshot, all->table->type->table, &editor, err));
+    PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, editor, any[MRG_ROW_UPDATED]->place, NULL,
+                        &st_snapshot_view(job->write->base)->head, &job->result->source_head,
+                        "both branches have loaded the relationships between these nodes: one has updated this one, "
+                        "and the other has added a parallel one",
+                        err));
+    mrg_advise_last(job, PARALLEL_REMEDY, NULL);
+    return SLUICE_OK;
+}
+
+static sluice_status decide_parallel(matching *all, void *context, sluice_error *err)
+{
+    mrg_groups *groups = &all->groups;
+    (void)context;
+    PF_TRY(mrg_groups_select_updates(groups, err));
+    if (st_row_set_count(groups->editor.ids[ST_UPDATED]) == 0 || st_row_set_count(groups->loader.ids[ST_INSERTED]) == 0)
+        return SLUICE_OK;
+    if (!all->table->source)
+        PF_TRY(mrg_open_table(groups->job, all->table, err));
+    return mrg_groups_visit(groups, decide_parallel_group, all, err);
+}
+
+static sluice_status settle_parallel(mrg_job *job, mrg_table *table, sluice_error *err)
+{
+    st_replacement theirs = ST_NOT_REPLACED, ours = ST_NOT_REPLACED;
+    if (st_row_set_count(table->theirs.to) > 0)
+        PF_TRY(mrg_find_replacement(job, true, table->type, &theirs, err));
+    if (theirs != ST_NOT_REPLACED)
+        PF_TRY(mrg_find_replacement(job, false, table->type, &ours, err));
+    const bool have_loaded = ours != ST_NOT_REPLACED && (mrg_is_certain(ours) || mrg_is_certain(theirs));
+    return have_loaded ? match_sides(job, table, decide_parallel, NULL, err) : SLUICE_OK;
+}
+
 sluice_status mrg_settle_successors(mrg_job *job, mrg_table *table, sluice_error *err)
 {
-    const bool may_have_successors =
-        mrg_is_keyless(table->type) || (st_has_generated_key(table->type) && !job->options->matches_by_id);
+    const bool may_change_keys = st_has_generated_key(table->type) && !job->options->matches_by_id;
     bool is_contested = false;
-    if (may_have_successors)
+    if (may_change_keys && table->type->edge)
+        PF_TRY(settle_parallel(job, table, err));
+    if (may_change_keys || mrg_is_keyless(table->type))
         PF_TRY(mrg_may_be_contested(job, table, &is_contested, err));
     return is_contested ? match_sides(job, table, decide, NULL, err) : SLUICE_OK;
 }

@@ -9,7 +9,7 @@
  */
 #include "adapters/merge/base/merge_history.h"
 #include "adapters/merge/base/merge_ruled.h"
-#include "adapters/merge/rows/merge_links.h"
+#include "adapters/merge/rows/merge_groups.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "platform/check.h"
 #include <stdlib.h>
@@ -154,7 +154,7 @@ static sluice_status merge_independent(mrg_job *job, const mrg_links *links, slu
         largest = mrg_count_changes(&table->theirs) > largest ? mrg_count_changes(&table->theirs) : largest;
     }
     job->large = rows > mrg_many_rows();
-    PF_TRY(mrg_check_untraced(job, err));
+    PF_TRY(mrg_check_untraced(job, links, err));
     for (mrg_table *table = job->tables; table < job->tables + job->table_count; table++) {
         if (mrg_follows_links(links, table))
             continue;

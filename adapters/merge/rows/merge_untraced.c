@@ -42,6 +42,7 @@ typedef struct table_facts { /* for one loader; each is found at most once */
 
 typedef struct tracing {
     mrg_job *job;
+    const mrg_links *links;
     bool source_loads;
     table_facts *tables;
 } tracing;
@@ -91,6 +92,9 @@ static sluice_status count_table(tracing *all, uint32_t index, bool needs_contes
     if (facts->is_counted)
         return SLUICE_OK;
     sluice_status status = mrg_groups_open(all->job, all->job->tables[index].type, all->source_loads, &groups, err);
+    if (status == SLUICE_OK) /* the check of their nodes covers those edges */
+        status = mrg_omit_edges_of_deleted_starts(all->job, all->links, groups.table.type, groups.editor.snapshot,
+                                                  groups.editor.ids[ST_DELETED], err);
     facts->is_counted = status == SLUICE_OK && (!needs_contest || mrg_groups_are_contested(&groups));
     if (facts->is_counted)
         status = mrg_groups_visit(&groups, count_group, facts, err);
@@ -286,14 +290,14 @@ static sluice_status check_table(tracing sides[MRG_ANCESTORS], uint32_t index, s
     return result->conflicts_found == earlier ? check_stray_rows(sides, index, err) : SLUICE_OK;
 }
 
-sluice_status mrg_check_untraced(mrg_job *job, sluice_error *err)
+sluice_status mrg_check_untraced(mrg_job *job, const mrg_links *links, sluice_error *err)
 {
     table_facts *facts = NULL;
     sluice_status status = SLUICE_OK;
     if (job->options->matches_by_id || job->table_count == 0)
         return SLUICE_OK;
     PF_TRY(PF_NEW(facts, (size_t)MRG_ANCESTORS * job->table_count, err));
-    tracing sides[MRG_ANCESTORS] = {{job, false, facts}, {job, true, facts + job->table_count}};
+    tracing sides[MRG_ANCESTORS] = {{job, links, false, facts}, {job, links, true, facts + job->table_count}};
     for (uint32_t i = 0; i < job->table_count && status == SLUICE_OK; i++)
         status = check_table(sides, i, err);
     free(facts);
