@@ -227,15 +227,37 @@ class Keyless(ProgramTest):
         self.edit("MATCH (:Shop {name: 'a'})-[r]->() DELETE r")
         self.check("conflict divergent-replace: IN")
 
+    def test_both_sides_add_the_same_target(self) -> None:
+        for branch in "one", "two":
+            self.done("query", "G", "CREATE (:City {id: 4, name: 'Riga'})", "--branch", branch)
+            self.sync(branch, "a,4,0", "b,1,0", "c,2,0")
+        self.check(["a,4,0", "b,1,0", "c,2,0"])
+
+    def test_a_statement_on_the_edges_of_a_discarded_copy_is_not_lost_unnoticed(self) -> None:
+        self.sync("one", "a,1,0", "b,1,0", "c,2,0")
+        for statement in "DELETE r", "CREATE (s)-[:IN]->(c)":
+            self.sync("two", "a,1,0", "b,1,0", "c,2,0")
+            self.edit(f"MATCH (s:Shop {{name: 'a'}})-[r]->(c) {statement}")
+            refusal = self.run_program("merge", "G", "two", "--into", "one")
+            self.assertIn("one side has other edges IN", refusal.out + refusal.err)
+            self.assertNotEqual(refusal.code, 0)
+
+    def test_an_undone_sync(self) -> None:
+        self.sync("one", "a,1,0", "b,1,0", "c,2,0", "d,3,0")
+        self.done("merge", "G", "one", "--into", "two")
+        self.done("undo", "G", "head", "--branch", "one")
+        self.edit("MATCH (s:Shop {name: 'a'}) DETACH DELETE s")
+        self.edit("MATCH (s:Shop {name: 'b'}) SET s.staff = 9")
+        self.check(["b,1,9", "c,2,0"])
+
     def test_an_edge_to_a_new_target_is_not_lost_unnoticed(self) -> None:
         self.done("query", "G", "CREATE (:City {id: 4, name: 'Riga'})", "--branch", "one")
         for branch in "one", "two":
             self.sync(branch, "a,4,0", "b,1,0", "c,2,0", options=("--omit-dangling",))
-        refusal = self.run_program("merge", "G", "one", "--into", "two")
-        self.assertIn("some edges IN may be missing", refusal.out + refusal.err)
-        self.assertNotEqual(refusal.code, 0)
-        self.done("merge", "G", "two", "--into", "one")
-        self.assertEqual(self.rows("one"), ["a,4,0", "b,1,0", "c,2,0"])
+        self.check("one side has other edges IN")
+        self.done("merge", "G", "one", "--into", "two", "--allow", "link-mixed")
+        self.sync("two", "a,4,0", "b,1,0", "c,2,0")
+        self.assertEqual(self.rows("two"), ["a,4,0", "b,1,0", "c,2,0"])
 
 
 if __name__ == "__main__":

@@ -381,6 +381,24 @@ class Untraced(ProgramTest):
         self.check([2, 6], wins="editor", pattern="()-[x]->()")
         self.check([2, 2, 6], *DOUBT, pattern="()-[x]->()")
 
+    def test_a_relationship_that_was_updated_before_it_became_parallel(self) -> None:
+        self.begin(None, UNIQUE_NAME, "CREATE (:L {k: 'a'})-[:K {v: 1}]->(:L {k: 'b'})")
+        self.replace("loader", "sync", K="from,to,v\na,b,1\na,b,2\n")
+        self.replace("editor", "sync", K="from,to,v\na,b,2\n")
+        self.replace("editor", "sync", K="from,to,v\na,b,2\na,b,3\n")
+        self.check("the other has added a parallel one")
+        self.check([1, 2], wins="loader", pattern="()-[x]->()")
+        self.check([2, 3], wins="editor", pattern="()-[x]->()")
+
+    def test_an_undone_overwrite_replaces_rows_too(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 2})")
+        self.replace("loader", N="k,v\na,1\nb,2\nc,3\n")
+        self.done("merge", "G", "loader", "--into", "editor")
+        self.done("undo", "G", "head", "--branch", "loader")
+        self.edit("MATCH (n {k: 'a'}) DELETE n")
+        self.edit("MATCH (n {k: 'b'}) SET n.v = 7")
+        self.check([7])
+
     def test_a_relationship_that_gains_a_unique_value(self) -> None:
         self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
                    "CREATE (:L {k: 'a'})-[:K {w: 1}]->(:L {k: 'b'})")

@@ -9,8 +9,7 @@
  * | added the edge, and its start node   | lacks that node  | is left out       |
  * | deleted the edge, and its start node | has that node    | is not deleted    |
  *
- * The kept version has its own edges, unless their target was missing when it was loaded. So leaving out an edge to a target that
- * only its side may have had gives a warning.
+ * That assumes that the discarded version has no edges of its own making; merge_link_copies.c checks it.
  */
 #include "adapters/common/deletes.h"
 #include "adapters/merge/rows/merge_links.h"
@@ -24,19 +23,18 @@ typedef struct edge_set {
 
 typedef enum presence { ABSENT, PRESENT } presence;
 
-/* Keeps the edges whose endpoint is present or absent among `nodes`: places in `state`, or NULL for all its nodes. */
-static sluice_status filter_edges(const mrg_job *job, edge_set *edges, st_run_use end, presence wanted,
-                                  st_snapshot *state, const st_row_set *nodes, sluice_error *err)
+/* Keeps the edges whose start node is present or absent in `state`. */
+static sluice_status filter_starts(const mrg_job *job, edge_set *edges, presence wanted, st_snapshot *state,
+                                   sluice_error *err)
 {
-    const st_type_def *type = &mrg_schema(job)->types[end == ST_RUN_FROM ? edges->type->from : edges->type->to];
-    st_join_side build = {.rows = nodes, .use = ST_RUN_KEY};
+    st_join_side nodes = {.use = ST_RUN_KEY};
     st_row_set *attached = NULL;
     if (st_row_set_count(edges->places) == 0)
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(state, type->table, &build.reader, err));
+    PF_TRY(st_table_reader_get(state, mrg_schema(job)->types[edges->type->from].table, &nodes.reader, err));
     PF_TRY(st_row_set_new(&attached, err));
     sluice_status status =
-        mrg_semi_join(job, (st_join_side){edges->reader, edges->places, .use = end}, build, attached, err);
+        mrg_semi_join(job, (st_join_side){edges->reader, edges->places, .use = ST_RUN_FROM}, nodes, attached, err);
     if (status == SLUICE_OK && wanted == PRESENT) {
         st_row_set_free(edges->places);
         edges->places = attached;
@@ -45,26 +43,6 @@ static sluice_status filter_edges(const mrg_job *job, edge_set *edges, st_run_us
     if (status == SLUICE_OK)
         status = st_row_set_remove_set(edges->places, attached, err);
     st_row_set_free(attached);
-    return status;
-}
-
-static sluice_status filter_starts(const mrg_job *job, edge_set *edges, presence wanted, st_snapshot *state,
-                                   sluice_error *err)
-{
-    return filter_edges(job, edges, ST_RUN_FROM, wanted, state, NULL, err);
-}
-
-/* Keeps the edges to nodes that a link on the other side may not have found. */
-static sluice_status filter_new_targets(const mrg_job *job, const mrg_link *link, edge_set *edges, st_snapshot *base,
-                                        st_snapshot *side, sluice_error *err)
-{
-    st_diff_rows changed = {0};
-    if (link->referenced < 0)
-        return filter_edges(job, edges, ST_RUN_TO, ABSENT, base, NULL, err);
-    sluice_status status = st_diff_candidates(base, side, mrg_schema(job)->types[edges->type->to].table, &changed, err);
-    if (status == SLUICE_OK)
-        status = filter_edges(job, edges, ST_RUN_TO, PRESENT, side, changed.to, err);
-    st_diff_rows_free(&changed);
     return status;
 }
 
@@ -85,39 +63,30 @@ static sluice_status find_overruled(mrg_job *job, const mrg_link *link, st_snaps
     PF_GOTO(status, done, filter_starts(job, &added, ABSENT, job->merged, err));
     for (uint32_t i = 0; i < job->base_count; i++)
         PF_GOTO(status, done, filter_starts(job, &added, ABSENT, mrg_rows(&job->bases[i]), err));
-    PF_GOTO(status, done, ad_row_ids(added.reader, added.places, ids, err));
-
-    PF_GOTO(status, done, filter_new_targets(job, link, &added, base, side, err));
-    if (st_row_set_count(added.places) > 0)
-        status = ad_warn(&job->result->remaining, AD_WARN_LINK_MIXED, err,
-                         "the merge keeps versions of %s that were loaded without the other side's new targets, so "
-                         "some edges %s may be missing; `sluice import --mode sync` with the rows of %s makes them",
-                         link->node->name, link->edges->name, link->node->name);
+    status = ad_row_ids(added.reader, added.places, ids, err);
 done:
     st_row_set_free(deleted.places);
     st_row_set_free(added.places);
     return status;
 }
 
-/* If several links fill the type, one that refers to a column comes first, since it doubts more targets. */
 static const mrg_link *find_keyless_link(const mrg_links *links, const st_type_def *edges)
 {
-    const mrg_link *found = NULL;
-    for (const mrg_link *link = links->items; link < links->items + links->count; link++) {
-        const bool fits = link->edges == edges && link->is_contested && mrg_is_keyless(link->node);
-        if (fits && (!found || link->referenced >= 0))
-            found = link;
-    }
-    return found;
+    for (const mrg_link *link = links->items; link < links->items + links->count; link++)
+        if (link->edges == edges && link->is_contested && mrg_is_keyless(link->node))
+            return link;
+    return NULL;
 }
 
 sluice_status mrg_find_overruled_edges(mrg_job *job, const mrg_links *links, const st_type_def *edges, uint32_t side,
                                        st_row_set *ids, sluice_error *err)
 {
     const mrg_link *link = find_keyless_link(links, edges);
-    for (uint32_t i = 0; link && i < job->base_count; i++)
+    if (!link)
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < job->base_count; i++)
         PF_TRY(find_overruled(job, link, mrg_rows(&job->bases[i]), mrg_shown_side(job, side), ids, err));
-    return SLUICE_OK;
+    return mrg_check_discarded_copies(job, link, side, err);
 }
 
 sluice_status mrg_omit_edges_of_deleted_starts(const mrg_job *job, const mrg_links *links, const st_type_def *type,

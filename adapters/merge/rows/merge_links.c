@@ -17,6 +17,7 @@
  */
 #include "adapters/merge/rows/merge_links.h"
 #include "adapters/merge/base/merge_ruled.h"
+#include "adapters/merge/rows/merge_groups.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
@@ -192,7 +193,8 @@ static sluice_status judge_edge(following *all, uint32_t side, st_element edge, 
     uint64_t id;
     PF_TRY(st_place_row_id(edge.reader, edge.place, &id, err));
     PF_TRY(find_node(all, all->job->merged, edge, &merged, err));
-    if (merged.place == ST_NOWHERE && all->job->options->rule == CO_MERGE_FAIL)
+    const bool may_be_replaced = mrg_is_keyless(all->node) && mrg_chooses(all->job, side == MRG_SOURCE);
+    if (merged.place == ST_NOWHERE && (all->job->options->rule == CO_MERGE_FAIL || may_be_replaced))
         return SLUICE_OK; /* a new edge is a conflict, since nobody chose to discard it */
     for (uint32_t each = MRG_TARGET; each <= MRG_SOURCE; each++) {
         PF_TRY(find_node(all, mrg_shown_side(all->job, each), edge, &own, err));

@@ -36,4 +36,7 @@ sluice_status mrg_find_overruled_edges(mrg_job *job, const mrg_links *links, con
 sluice_status mrg_omit_edges_of_deleted_starts(const mrg_job *job, const mrg_links *links, const st_type_def *type,
                                                st_snapshot *side, st_row_set *ids, sluice_error *err);
 
+/* merge_link_copies.c: warns if the merge discards a change that this side has made to the edges of a node without a key. */
+sluice_status mrg_check_discarded_copies(mrg_job *job, const mrg_link *link, uint32_t side, sluice_error *err);
+
 #endif

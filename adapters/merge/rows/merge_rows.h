@@ -101,6 +101,9 @@ sluice_status mrg_merge_by_value(mrg_job *job, mrg_table *table, sluice_error *e
 uint64_t mrg_hash_endpoints(const st_row_cursor *at);
 sluice_status mrg_hash_values(const mrg_job *job, const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch,
                               uint64_t *ret_hash, sluice_error *err);
+/* Likewise, but of the columns from `first` on. */
+sluice_status mrg_hash_columns(const mrg_job *job, const mrg_table *table, const st_row_cursor *at, uint32_t first,
+                               pf_buffer *scratch, uint64_t *ret_hash, sluice_error *err);
 uint64_t mrg_count_passes(uint64_t bytes); /* so that each holds its part of them within the memory limit */
 
 /* merge_successors.c: after mrg_find_theirs of the first base, and before mrg_merge_table. It may open the table. */

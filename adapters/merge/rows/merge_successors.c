@@ -304,7 +304,7 @@ static sluice_status decide_parallel_group(void *context, mrg_changed_row *first
     st_table_reader *editor = NULL;
     for (const mrg_changed_row *row = first; row < end; row++)
         any[row->role] = row;
-    if (first->identities > 0 || !any[MRG_ROW_UPDATED] || !any[MRG_ROW_ADDED] || any[MRG_ROW_INSERTED])
+    if (first->identities > 0 || !any[MRG_ROW_UPDATED] || !any[MRG_ROW_ADDED])
         return SLUICE_OK;
     for (const mrg_changed_row *row = first; row < end; row++)
         PF_TRY(settle(all->table, row, job->options->rule == CO_MERGE_THEIRS, err));
@@ -313,8 +313,8 @@ static sluice_status decide_parallel_group(void *context, mrg_changed_row *first
     PF_TRY(st_table_reader_get(all->groups.editor.snapshot, all->table->type->table, &editor, err));
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, editor, any[MRG_ROW_UPDATED]->place, NULL,
                         &st_snapshot_view(job->write->base)->head, &job->result->source_head,
-                        "both branches have loaded the relationships between these nodes: one has updated this one, "
-                        "and the other has added a parallel one",
+                        "both branches have loaded this type; one has updated the relationship, and the other has "
+                        "added a parallel one, which may mean the same",
                         err));
     mrg_advise_last(job, PARALLEL_REMEDY, NULL);
     return SLUICE_OK;
@@ -324,6 +324,9 @@ static sluice_status decide_parallel(matching *all, void *context, sluice_error 
 {
     mrg_groups *groups = &all->groups;
     (void)context;
+    if (st_row_set_count(groups->editor.ids[ST_UPDATED]) == 0)
+        return SLUICE_OK;
+    PF_TRY(drop_twins(groups, err));
     PF_TRY(mrg_groups_select_updates(groups, err));
     if (st_row_set_count(groups->editor.ids[ST_UPDATED]) == 0 || st_row_set_count(groups->loader.ids[ST_INSERTED]) == 0)
         return SLUICE_OK;

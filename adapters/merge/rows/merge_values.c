@@ -114,11 +114,11 @@ done:
     return status;
 }
 
-sluice_status mrg_hash_values(const mrg_job *job, const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch,
-                              uint64_t *ret_hash, sluice_error *err)
+sluice_status mrg_hash_columns(const mrg_job *job, const mrg_table *table, const st_row_cursor *at, uint32_t first,
+                               pf_buffer *scratch, uint64_t *ret_hash, sluice_error *err)
 {
     scratch->length = 0;
-    for (uint32_t i = 0; i < table->count; i++) {
+    for (uint32_t i = first; i < table->count; i++) {
         const st_column *column = &at->columns[i];
         if (column->type == ST_LIST_OF(ST_INT64) && strcmp(table->specs[i].name, ST_PROPERTY_TWINS) == 0)
             continue;
@@ -137,6 +137,12 @@ sluice_status mrg_hash_values(const mrg_job *job, const mrg_table *table, const 
     }
     *ret_hash = pf_xxh64_of(scratch->data, scratch->length);
     return SLUICE_OK;
+}
+
+sluice_status mrg_hash_values(const mrg_job *job, const mrg_table *table, const st_row_cursor *at, pf_buffer *scratch,
+                              uint64_t *ret_hash, sluice_error *err)
+{
+    return mrg_hash_columns(job, table, at, 0, scratch, ret_hash, err);
 }
 
 static sluice_status add_row(grouping *all, const st_row_cursor *at, uint64_t place, co_merge_side side,
