@@ -21,8 +21,8 @@
 
 #define FREE_RESTARTS_MAX 32u /* so many owners of intents may die during one write */
 
-/* Refuses a fenced or guarded graph. The check follows the gates, whose wait may be long, and shares their read of name
- * events. Its error precedes theirs and has the phase `prepare`, since no wait could have helped. */
+/* Refuses a fenced or guarded graph. The check follows the gates, whose wait may be long.
+ * Its error precedes theirs and has the phase `prepare`, since no wait could have helped. */
 static sluice_status take_gates(co_run *run, sluice_error *err)
 {
     const sluice_status status = co_stage_gates(run, err);
@@ -167,6 +167,36 @@ static sluice_status run_cleared_pass(co_run *run, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Only offers the write to a leader. True if that has decided it, with *ret_status. Otherwise the run begins like a new one, unless
+ * it is done with the receipt of another attempt. */
+static bool run_delegated_pass(co_run *run, sluice_status *ret_status, sluice_error *err)
+{
+    run->is_delegated = true;
+    co_run_enter(run, SLUICE_PHASE_BARRIER);
+    sluice_status status = co_stage_open(run, err);
+    if (status == SLUICE_OK)
+        status = co_combine_enter(run, err);
+    run->is_delegated = false;
+    if (run->done)
+        return !run->receipt.repeated;
+    if (status != SLUICE_OK && run->committed != SLUICE_FALSE) {
+        *ret_status = run->target.explain(run, status, err);
+        return true;
+    }
+    co_run_start_over(run, err);
+    return false;
+}
+
+/* The pass that leaves checks to a clearance or a leader, if the handle has either. True if the guard needs no check. */
+static bool run_short_pass(co_run *run, sluice_status *ret_status, sluice_error *err)
+{
+    if (co_combine_may_delegate(run))
+        return run_delegated_pass(run, ret_status, err);
+    if (co_clearance_may_apply(run))
+        *ret_status = run_cleared_pass(run, err);
+    return run->is_confirmed;
+}
+
 /* ---- the interface ---- */
 
 static const char *default_actor;
@@ -188,7 +218,7 @@ static void init_run(co_run *run, st_graph *graph, const co_request *request)
         run->request.actor = default_actor;
 }
 
-/* This precedes all but a cleared pass, because neither a leader of the commit queue nor the receipt of an earlier attempt may
+/* This precedes all but a cleared or delegated pass, because neither a leader of the commit queue nor the receipt of an earlier attempt may
  * acknowledge a write that the guard refuses. */
 static sluice_status check_guard(st_graph *graph, const co_request *request, sluice_error *err)
 {
@@ -221,8 +251,8 @@ sluice_status co_write_run(st_graph *graph, const co_request *request, co_attemp
     if (executor->allowed)
         pf_volume_set_fence(run.volume, executor->allowed, executor->context);
 
-    sluice_status status = co_clearance_may_apply(&run) ? run_cleared_pass(&run, err) : SLUICE_OK;
-    if (!run.is_confirmed && check_guard(graph, request, err) != SLUICE_OK) {
+    sluice_status status = SLUICE_OK;
+    if (!run_short_pass(&run, &status, err) && check_guard(graph, request, err) != SLUICE_OK) {
         co_run_resign(&run);
         co_run_close(&run);
         return SLUICE_FENCED;

@@ -67,7 +67,7 @@ function(sluice_script_test area script interpreter)
   set_tests_properties(${area}.${name} PROPERTIES ENVIRONMENT "${script_environment}")
 endfunction()
 
-set(standalone test_promotion test_fork_allocation test_lib_budget) # programs that replace functions
+set(standalone test_promotion test_fork_allocation test_lib_budget test_lib_delegation) # programs that replace functions
 
 file(GLOB areas CONFIGURE_DEPENDS LIST_DIRECTORIES true ${CMAKE_CURRENT_SOURCE_DIR}/*)
 foreach(area_dir ${areas})
@@ -153,6 +153,7 @@ endforeach()
 # It counts neither lazy binding, the examination of the filesystem, nor xxHash.
 target_link_options(test_lib_budget PRIVATE LINKER:-z,now,--wrap=pf_preflight_classify,--wrap=pf_preflight_probe
   LINKER:--wrap=pf_xxh64_avx2,--wrap=pf_xxh128_avx2)
+target_link_options(test_lib_delegation PRIVATE LINKER:-z,now,--wrap=pf_file_memory_wait)
 
 # The recovery matrix writes by loads, too.
 target_link_libraries(sluice_test_matrix PUBLIC sluice_test_load)

@@ -32,6 +32,13 @@
  *  11. A member whose leader is silent, or does not know the outcome of its swap, fences before it plans. The leader's
  *      plan may have an older base, and so another result: LIMIT without ORDER BY can choose other rows.
  *
+ * A member's own checks would cost more system calls than all else that it does. So once a leader with the same *context* has
+ * committed its offer, its writes of the next 100 ms begin with a *delegated* pass, which ends after the queue. The context is the
+ * path to the graph, and the host that the process acts for.
+ *  12. A delegated offer is taken only by a leader with its context, which checks the path and the guard after it has read the
+ *      offer. Its `since` is the member's last commit, which bounds the search of invariant 3. For invariant 4, the leader reads the
+ *      watermark itself, unless stage G will confirm that its base is the head.
+ *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
  *
@@ -50,6 +57,7 @@ typedef struct co_guest {    /* a member's write, in the leader */
     co_companion *companion; /* NULL: it is an offer, with a slot and a token */
     uint32_t slot;
     uint64_t token, since;
+    bool shares_context;
     bool voidable; /* its epoch */
     bool blocked;  /* by a reservation */
     struct co_guest *next_spare;
@@ -62,7 +70,10 @@ typedef struct co_combiner { /* kept with the graph handle */
     uint32_t lone_rounds; /* led in a row without a member */
     uint32_t doubts;      /* signs in a row that the handle will not write again soon */
     int64_t returned_ns;
-    bool stalled; /* an offer timed out, in this round: */
+    uint64_t context;            /* of this handle */
+    uint64_t last_generation;    /* of its last commit as a member */
+    pf_deadline delegates_until; /* zero unless its last write was such a commit */
+    bool stalled;                /* an offer timed out, in this round: */
     uint32_t stalled_round;
     uint32_t expected;      /* offers in the last round that it led, whose owners may be about to post again */
     uint32_t impatient;     /* rounds in which it does not wait for them, since that was in vain */
@@ -81,6 +92,10 @@ typedef struct co_combiner { /* kept with the graph handle */
 
 /* ---- member.c ---- */
 
+/* The context of this process, on a volume with regions. */
+uint64_t co_combine_context(pf_volume *volume);
+/* Before the first pass: may it be a delegated one? It makes no system call. */
+bool co_combine_may_delegate(const co_run *run);
 /* Before stage A. Afterwards the run is done, or leads (run->group), or goes on alone. */
 co_stage_fn co_combine_enter;
 /* At the end of every run. */

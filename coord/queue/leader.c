@@ -137,6 +137,7 @@ static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *o
     guest->token = offer->token;
     guest->since = offer->since;
     guest->voidable = offer->voidable != 0;
+    guest->shares_context = offer->context == co_combiner_of(run)->context;
     return true;
 }
 
@@ -173,6 +174,18 @@ static void plan_companions(const co_run *run)
     combiner->companion_count = 0;
 }
 
+/* Has the base all that was acknowledged before the offer, which was just read (queue invariants 4 and 12)? */
+static bool is_base_recent(const co_run *run, const co_queue_offer *offer)
+{
+    const uint64_t base = st_snapshot_view(run->write.base)->generation;
+    uint64_t watermark = 0;
+    if (offer->since > base)
+        return false;
+    if (!offer->is_delegated || run->speculative)
+        return true;
+    return st_log_read_watermark(run->log, &watermark, NULL) == SLUICE_OK && watermark <= base;
+}
+
 static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
 {
     co_queue *queue = &co_combiner_of(run)->queue;
@@ -180,7 +193,11 @@ static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
     bool intact = co_queue_fetch(queue, slot, offer);
     const uint64_t base = st_snapshot_view(run->write.base)->generation;
     co_combiner_of(run)->fresh_offers += intact && offer->since >= base;
-    if (intact && offer->since > base)
+    if (intact && offer->is_delegated && offer->context != co_combiner_of(run)->context) {
+        decline(queue, slot, offer->token);
+        return;
+    }
+    if (intact && !is_base_recent(run, offer))
         return;
     if (intact && st_is_bucket(run->volume) && strcmp(offer->kind, run->adapter->kind) != 0)
         return; /* it waits for a leader of its kind, since alone it would compete for the swap */
@@ -240,7 +257,7 @@ static void gather_for_flush(co_run *run, bool contended, bool visited[CO_QUEUE_
         found = plan_waiting(run, visited, bytes);
         offers += found;
     } while (found > 0 ||
-             (offers < expected && !pf_deadline_passed(until) && pf_file_futex_yield(&combiner->queue.futex)));
+             (offers < expected && !pf_deadline_passed(until) && pf_file_memory_yield(&combiner->queue.memory)));
     combiner->impatient =
         expected > 0 && offers == 0 ? IMPATIENT_ROUNDS : combiner->impatient - (combiner->impatient > 0);
     combiner->expected = offers;
@@ -374,6 +391,7 @@ static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer 
     co_queue_set_reply(queue, guest->slot,
                        (co_queue_reply){.token = guest->token,
                                         .has_note = note->length > 0,
+                                        .shares_context = guest->shares_context,
                                         .generation = answer->generation,
                                         .index = answer->index,
                                         .commit = commit->id,

@@ -9,7 +9,10 @@
 #include "platform/failpoint.h"
 #include "platform/join.h"
 #include "platform/process/tally.h"
+#include "platform/test_switch.h"
+#include "platform/volume/region.h"
 #include "store/bucket/bucket.h"
+#include "store/graph/guard.h"
 #include "store/state/commit_edit.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +31,7 @@
 #define PATIENCE_MS      2000 /* with a stopped leader; long, since members that leave slow a live one further */
 #define SWAP_PATIENCE_MS 5000 /* on an object store, where a round may compact, or wait for another writer's turn */
 #define SWAP_SLEEP_MS    100  /* at most, between two checks for cancellation */
+#define DELEGATION_MS    100  /* after which a member makes its own checks again */
 
 static void release_combiner(void *data)
 {
@@ -47,6 +51,7 @@ static void detach(co_combiner *combiner)
     combiner->lone_rounds = 0;
     combiner->doubts = LEASE_MISSES_MAX; /* a command that writes once must not leave a lease behind */
     combiner->stalled = false;
+    combiner->delegates_until = PF_AT_ONCE;
 }
 
 /* The queue takes requests of up to CO_QUEUE_TEXT_MAX bytes without if_head, and only in the optimistic mode. */
@@ -84,8 +89,13 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     if (length > sizeof offer->text)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the request does not fit the commit queue");
     memset(offer, 0, offsetof(co_queue_offer, text));
-    PF_TRY(pf_volume_check_identity(run->volume, err));
-    PF_TRY(find_since(run, &offer->since, err));
+    offer->context = combiner->context;
+    offer->is_delegated = run->is_delegated;
+    offer->since = combiner->last_generation;
+    if (!run->is_delegated) {
+        PF_TRY(pf_volume_check_identity(run->volume, err));
+        PF_TRY(find_since(run, &offer->since, err));
+    }
     offer->operation = request->operation;
     offer->operation_given = request->operation_given;
     offer->epoch = run->write.executor->epoch;
@@ -192,7 +202,22 @@ static void accept_reply(co_run *run, co_queue *queue, const co_queue_reply *rep
                                 .deleted = reply->deleted,
                                 .note = co_queue_own_note(queue)};
     pf_tally_add(PF_TALLY_COMMITS, 1);
-    run->done = true;
+    run->done = run->was_served = true;
+}
+
+/* The period begins with an offer that the member has checked itself. */
+static void note_service(const co_run *run, co_combiner *combiner, const co_queue_reply *reply)
+{
+    combiner->last_generation = reply->generation;
+    if (!reply->shares_context)
+        combiner->delegates_until = PF_AT_ONCE;
+    else if (!run->is_delegated)
+        combiner->delegates_until = pf_deadline_in_ms(pf_test_switch("SLUICE_TEST_CLEARANCE_MS", DELEGATION_MS));
+}
+
+uint64_t co_combine_context(pf_volume *volume)
+{
+    return st_guard_hash_actor() ^ pf_volume_hash_path(volume);
 }
 
 static bool is_attached(const co_run *run)
@@ -208,7 +233,18 @@ static bool attach(const co_run *run)
         return false;
     detach(combiner);
     combiner->incarnation = run->incarnation;
+    if (pf_volume_has_regions(run->volume))
+        combiner->context = co_combine_context(run->volume);
     return true;
+}
+
+/* With a shared epoch, a commit in the log could not be told from an earlier attempt. A pin needs a generation that gc has kept. */
+bool co_combine_may_delegate(const co_run *run)
+{
+    const co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
+    const bool needs_first_steps = run->target.begin || run->write.executor->given_up_count > 0;
+    return combiner && !pf_deadline_passed(combiner->delegates_until) && pf_volume_has_regions(run->volume) &&
+           run->write.executor->own_epoch && !run->request.history && !needs_first_steps && is_eligible(run);
 }
 
 /* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. */
@@ -295,6 +331,12 @@ static bool should_attach(co_run *run)
 sluice_status co_combine_enter(co_run *run, sluice_error *err)
 {
     PF_ASSERT(!run->group);
+    if (run->is_delegated && !is_attached(run)) /* its last commit was on another branch */
+        return SLUICE_OK;
+    if (run->was_declined) {
+        run->was_declined = false;
+        return SLUICE_OK;
+    }
     if (run->pinned || run->has_turn || !is_eligible(run) || !(is_attached(run) || (should_attach(run) && attach(run))))
         return SLUICE_OK;
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
@@ -306,16 +348,22 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     const sluice_status waited = wait_in_queue(run, combiner, &leads, NULL);
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
-    if (reply && reply->generation)
+    if (reply && reply->generation) {
         accept_reply(run, &combiner->queue, reply);
+        note_service(run, combiner, reply);
+    }
     const bool in_flight = reply ? reply->index == CO_QUEUE_IN_FLIGHT : !leads;
     const bool fences = in_flight && waited != SLUICE_CANCELLED; /* a cancelled write fences as it fails */
     combiner->had_company |= posted;
+    run->was_declined = run->is_delegated && posted && !leads && !run->done;
     if (posted)
         combiner->lone_rounds = 0;
     if (posted && !run->queued_since)
         run->queued_since = combiner->offer.since;
-    co_queue_withdraw(&combiner->queue);
+    if (run->was_served && combiner->doubts == 0)
+        co_queue_keep_slot(&combiner->queue);
+    else
+        co_queue_withdraw(&combiner->queue);
     if (waited != SLUICE_OK || !combiner->queue.file)
         detach(combiner);
     else if (leads)
@@ -343,6 +391,8 @@ void co_combine_leave(co_run *run)
     co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
     if (combiner)
         combiner->returned_ns = pf_monotonic_ns();
+    if (combiner && !run->was_served)
+        combiner->delegates_until = PF_AT_ONCE;
     if (combiner && st_is_bucket(run->volume))
         detach(combiner); /* so that an idle process keeps no request in its cache directory */
 }

@@ -1,17 +1,21 @@
 /* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer, then the notes. */
 #include "coord/queue/queue.h"
+#include "platform/check.h"
 #include "platform/sabotage.h"
 #include "store/bucket/bucket.h"
 #include <stdio.h>
 #include <string.h>
 
-#define VERSION    4u /* a leader declines offers of any other version */
-#define BLOCK      UINT64_C(16384)
-#define PATH_ROOM  96u
-#define FIRST_READ 2048u /* holds most offers */
+#define VERSION        5u /* a leader declines offers of any other version */
+#define BLOCK          PF_MEMORY_BLOCK
+#define PATH_ROOM      96u
+#define FIRST_READ     2048u                /* holds most offers */
+#define KEPT_SLOTS     (CO_QUEUE_SLOTS / 2) /* so that idle handles never have them all */
+#define CROWDED_ROUNDS 256u                 /* after a member has found no slot, in which no slot is kept */
 
 enum { BYTE_LEADER, BYTE_SLOTS };
-#define TOKEN_FIRST (UINT64_C(1) << 61)
+#define TOKEN_FIRST   (UINT64_C(1) << 61)
+#define TOKENS_LOCKED (UINT64_C(1) << 20) /* with one call */
 
 typedef struct sealed_note {
     pf_xxh128 check; /* of what follows */
@@ -21,6 +25,7 @@ typedef struct sealed_note {
 #define NOTE_AT(slot) (BLOCK * (CO_QUEUE_SLOTS + 1) + (slot) * sizeof(sealed_note))
 
 static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOCK, "each fits its block");
+static_assert(CO_QUEUE_SLOTS + 1 == PF_MEMORY_BLOCKS, "the board and the offers are mapped");
 
 static sluice_status try_byte(co_queue *queue, uint64_t byte, bool *ret_taken, sluice_error *err)
 {
@@ -42,7 +47,18 @@ static size_t token_at(uint32_t slot)
     return offsetof(co_queue_board, tokens) + slot * sizeof(uint64_t);
 }
 
-/* Low slots are preferred, since a member reads the board up to its own reply. */
+/* Reads these bytes of the board into the handle's copy. */
+static sluice_status read_board(co_queue *queue, size_t offset, size_t length, sluice_error *err)
+{
+    return pf_file_memory_read(&queue->memory, offset, (uint8_t *)&queue->board + offset, length, err);
+}
+
+static sluice_status write_board(co_queue *queue, size_t offset, size_t length, sluice_error *err)
+{
+    return pf_file_memory_write(&queue->memory, offset, (const uint8_t *)&queue->board + offset, length, err);
+}
+
+/* Low slots are preferred, since those can be kept. */
 static sluice_status take_slot(co_queue *queue, bool *ret_taken, sluice_error *err)
 {
     PF_TRY(try_byte(queue, BYTE_SLOTS + queue->slot, ret_taken, err));
@@ -53,7 +69,10 @@ static sluice_status take_slot(co_queue *queue, bool *ret_taken, sluice_error *e
     if (!*ret_taken && !queue->crowded)
         queue->slot = queue->id % CO_QUEUE_SLOTS;
     queue->crowded |= !*ret_taken;
-    return SLUICE_OK;
+    if (*ret_taken)
+        return SLUICE_OK;
+    queue->board.crowded_until = queue->board.round + CROWDED_ROUNDS;
+    return write_board(queue, offsetof(co_queue_board, crowded_until), sizeof queue->board.crowded_until, err);
 }
 
 static void find_path(uint64_t incarnation, char ret_path[PATH_ROOM])
@@ -81,7 +100,7 @@ static sluice_status open_in_directory(pf_volume *volume, uint64_t incarnation, 
     find_path(incarnation, path);
     if (pf_create(volume, path, &queue->file, NULL) != SLUICE_OK)
         PF_TRY(pf_open(volume, path, PF_WRITE, &queue->file, err));
-    return pf_file_futex_open(volume, path, &queue->futex, err);
+    return pf_file_memory_open(queue->file, &queue->memory, err);
 }
 
 static sluice_status open_in_cache(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
@@ -89,7 +108,7 @@ static sluice_status open_in_cache(pf_volume *volume, uint64_t incarnation, co_q
     PF_TRY(st_shared_file_open(volume, incarnation, &queue->shared, err));
     queue->file = queue->shared.file;
     queue->first_lock = ST_SHARED_FIRST_LOCK;
-    return pf_file_futex_open(queue->shared.cache, queue->shared.path, &queue->futex, err);
+    return pf_file_memory_open(queue->file, &queue->memory, err);
 }
 
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err)
@@ -100,8 +119,9 @@ sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *q
         co_queue_close(queue);
         return status;
     }
-    queue->next_token = pf_random_u64();
-    queue->id = (uint32_t)(queue->next_token >> 32) | UINT32_C(1) << 31;
+    const uint64_t random = pf_random_u64();
+    queue->next_token = TOKEN_FIRST + random % (TOKEN_FIRST / 2);
+    queue->id = (uint32_t)(random >> 32) | UINT32_C(1) << 31;
     queue->slot = 0;
     queue->crowded = false;
     return SLUICE_OK;
@@ -109,29 +129,24 @@ sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *q
 
 void co_queue_close(co_queue *queue)
 {
-    pf_file_futex_close(&queue->futex);
+    pf_file_memory_close(&queue->memory);
     if (queue->shared.file)
         st_shared_file_close(&queue->shared);
     else
         (void)pf_close(queue->file, NULL); /* nothing in it has to be durable */
     queue->file = NULL;
-    queue->token = 0;
+    queue->token = queue->locked_until = 0;
     queue->reply_count = 0;
 }
 
-/* Bytes past the end of the file read as zeros. */
-static sluice_status read_padded(co_queue *queue, uint64_t offset, void *bytes, size_t length, sluice_error *err)
-{
-    size_t got = 0;
-    PF_TRY(pf_read(queue->file, offset, bytes, length, &got, err));
-    memset((uint8_t *)bytes + got, 0, length - got);
-    return SLUICE_OK;
-}
-
+/* The round comes first: a member that has read the new one sleeps until the next. */
 sluice_status co_queue_read(co_queue *queue, sluice_error *err)
 {
-    size_t through_own = offsetof(co_queue_board, replies) + (queue->slot + 1) * sizeof(co_queue_reply);
-    return read_padded(queue, 0, &queue->board, through_own, err);
+    PF_TRY(read_board(queue, 0, offsetof(co_queue_board, tokens), err));
+    if (!queue->token)
+        return read_board(queue, token_at(queue->slot), sizeof(uint64_t), err);
+    return read_board(queue, offsetof(co_queue_board, replies) + queue->slot * sizeof(co_queue_reply),
+                      sizeof(co_queue_reply), err);
 }
 
 static pf_xxh128 checksum(const void *message, size_t length)
@@ -154,30 +169,34 @@ static size_t offer_size(const co_queue_offer *offer)
 
 sluice_status co_queue_post(co_queue *queue, co_queue_offer *offer, sluice_error *err)
 {
-    bool taken = false;
-    PF_TRY(take_slot(queue, &taken, err));
-    if (!taken)
+    bool has_slot = queue->locked_until != 0;
+    if (!has_slot)
+        PF_TRY(take_slot(queue, &has_slot, err));
+    if (!has_slot)
         return SLUICE_OK;
-    offer->token = TOKEN_FIRST + queue->next_token++ % TOKEN_FIRST;
+    if (queue->next_token >= queue->locked_until) {
+        /* Shared, which spares the check of the file's identity: only a leader has to notice a replaced queue. */
+        PF_TRY(pf_lock(queue->file, queue->next_token, TOKENS_LOCKED, PF_LOCK_SHARED, PF_AT_ONCE, err));
+        queue->locked_until = queue->next_token + TOKENS_LOCKED;
+    }
+    offer->token = queue->next_token++;
     offer->version = VERSION;
     offer->check = checksum(offer, offer_size(offer));
-    /* Shared, which spares the check of the file's identity: only a leader has to notice a replaced queue. */
-    PF_TRY(pf_lock(queue->file, offer->token, 1, PF_LOCK_SHARED, PF_AT_ONCE, err));
     queue->token = queue->last_token = offer->token;
-    PF_TRY(pf_write(queue->file, BLOCK * (queue->slot + 1), offer, offer_size(offer), err));
-    return pf_write(queue->file, token_at(queue->slot), &queue->token, sizeof queue->token, err);
+    PF_TRY(pf_file_memory_write(&queue->memory, BLOCK * (queue->slot + 1), offer, offer_size(offer), err));
+    return pf_file_memory_write(&queue->memory, token_at(queue->slot), &queue->token, sizeof queue->token, err);
 }
 
 void co_queue_await_slot(co_queue *queue, pf_deadline deadline)
 {
     uint32_t word;
     memcpy(&word, &queue->board.tokens[queue->slot], sizeof word);
-    pf_file_futex_wait(&queue->futex, token_at(queue->slot), word, UINT32_MAX, deadline);
+    pf_file_memory_wait(&queue->memory, token_at(queue->slot), word, UINT32_MAX, deadline);
 }
 
 void co_queue_await_round(co_queue *queue, pf_deadline deadline)
 {
-    pf_file_futex_wait(&queue->futex, 0, queue->board.round, wake_bit(queue->slot), deadline);
+    pf_file_memory_wait(&queue->memory, 0, queue->board.round, wake_bit(queue->slot), deadline);
 }
 
 const co_queue_reply *co_queue_own_reply(const co_queue *queue)
@@ -190,7 +209,7 @@ co_note co_queue_own_note(co_queue *queue)
 {
     sealed_note sealed;
     bool intact = queue->board.replies[queue->slot].has_note &&
-                  read_padded(queue, NOTE_AT(queue->slot), &sealed, sizeof sealed, NULL) == SLUICE_OK &&
+                  pf_read_padded(queue->file, NOTE_AT(queue->slot), &sealed, sizeof sealed, NULL) == SLUICE_OK &&
                   sealed.token == queue->token && is_intact(&sealed, sizeof sealed) &&
                   sealed.note.length <= CO_NOTE_MAX;
     return intact ? sealed.note : (co_note){0};
@@ -198,17 +217,27 @@ co_note co_queue_own_note(co_queue *queue)
 
 void co_queue_withdraw(co_queue *queue)
 {
-    if (!queue->token)
+    if (!queue->locked_until)
         return;
-    queue->token = 0;
+    queue->token = queue->locked_until = 0;
     const uint64_t slots = queue->first_lock + BYTE_SLOTS;
     if (pf_unlock(queue->file, slots, 2 * TOKEN_FIRST - slots, NULL) != SLUICE_OK) {
         co_queue_close(queue);
         return;
     }
-    queue->crowded = pf_file_futex_wake(&queue->futex, token_at(queue->slot), UINT32_MAX, 1);
+    queue->crowded = pf_file_memory_wake(&queue->memory, token_at(queue->slot), UINT32_MAX, 1);
     if (queue->crowded) /* the slot is the woken member's, and a random choice keeps the lines alike */
         queue->slot = (uint32_t)((queue->next_token * UINT64_C(0x9e3779b97f4a7c15)) >> 32) % CO_QUEUE_SLOTS;
+}
+
+void co_queue_keep_slot(co_queue *queue)
+{
+    const co_queue_reply *reply = co_queue_own_reply(queue);
+    const bool is_crowded = queue->board.crowded_until - queue->board.round - 1 < CROWDED_ROUNDS;
+    PF_ALWAYS(reply && reply->generation > 0);
+    if (is_crowded || queue->slot >= KEPT_SLOTS)
+        co_queue_withdraw(queue);
+    queue->token = 0;
 }
 
 /* ---- leaders ---- */
@@ -216,7 +245,7 @@ void co_queue_withdraw(co_queue *queue)
 sluice_status co_queue_try_lead(co_queue *queue, bool *ret_leads, sluice_error *err)
 {
     PF_TRY(try_byte(queue, BYTE_LEADER, ret_leads, err));
-    return *ret_leads ? read_padded(queue, 0, &queue->board, sizeof queue->board, err) : SLUICE_OK;
+    return *ret_leads ? read_board(queue, 0, sizeof queue->board, err) : SLUICE_OK;
 }
 
 sluice_status co_queue_unlead(co_queue *queue, sluice_error *err)
@@ -235,7 +264,7 @@ uint64_t co_queue_newest_generation(const co_queue *queue)
 
 sluice_status co_queue_read_tokens(co_queue *queue, sluice_error *err)
 {
-    return read_padded(queue, offsetof(co_queue_board, tokens), queue->board.tokens, sizeof queue->board.tokens, err);
+    return read_board(queue, offsetof(co_queue_board, tokens), sizeof queue->board.tokens, err);
 }
 
 bool co_queue_is_waiting(const co_queue *queue, uint32_t slot)
@@ -247,12 +276,13 @@ bool co_queue_is_waiting(const co_queue *queue, uint32_t slot)
 bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer)
 {
     uint64_t offset = BLOCK * (slot + 1);
-    if (read_padded(queue, offset, ret_offer, FIRST_READ, NULL) != SLUICE_OK || ret_offer->version != VERSION ||
-        ret_offer->token != queue->board.tokens[slot] || ret_offer->length > CO_QUEUE_TEXT_MAX)
+    if (pf_file_memory_read(&queue->memory, offset, ret_offer, FIRST_READ, NULL) != SLUICE_OK ||
+        ret_offer->version != VERSION || ret_offer->token != queue->board.tokens[slot] ||
+        ret_offer->length > CO_QUEUE_TEXT_MAX)
         return false;
     size_t size = offer_size(ret_offer);
-    if (size > FIRST_READ && read_padded(queue, offset + FIRST_READ, (uint8_t *)ret_offer + FIRST_READ,
-                                         size - FIRST_READ, NULL) != SLUICE_OK)
+    if (size > FIRST_READ && pf_file_memory_read(&queue->memory, offset + FIRST_READ, (uint8_t *)ret_offer + FIRST_READ,
+                                                 size - FIRST_READ, NULL) != SLUICE_OK)
         return false;
     return is_intact(ret_offer, size) && ret_offer->kind[sizeof ret_offer->kind - 1] == '\0' &&
            ret_offer->actor[ST_ACTOR_MAX - 1] == '\0' && ret_offer->message[ST_MESSAGE_MAX] == '\0';
@@ -299,16 +329,15 @@ sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *e
     co_queue_board *board = &queue->board;
     /* Replies first: a member that has read the new round sleeps until the next. */
     if (queue->reply_count > 0)
-        PF_TRY(pf_write(queue->file, offsetof(co_queue_board, replies), board->replies,
-                        queue->reply_count * sizeof(co_queue_reply), err));
+        PF_TRY(write_board(queue, offsetof(co_queue_board, replies), queue->reply_count * sizeof(co_queue_reply), err));
     queue->reply_count = 0;
     board->round++;
     board->lease_holder = queue->id;
     board->lease_ns = lease_ns;
-    PF_TRY(pf_write(queue->file, 0, board, offsetof(co_queue_board, tokens), err));
+    PF_TRY(write_board(queue, 0, offsetof(co_queue_board, crowded_until), err));
     PF_TRY(co_queue_unlead(queue, err));
     /* A leader that comes back serves the others without waking them first. */
-    (void)pf_file_futex_wake(&queue->futex, 0, lease_ns > 0 ? queue->replied : UINT32_MAX, INT32_MAX);
+    (void)pf_file_memory_wake(&queue->memory, 0, lease_ns > 0 ? queue->replied : UINT32_MAX, INT32_MAX);
     queue->replied = 0;
     return SLUICE_OK;
 }

@@ -1,5 +1,5 @@
 /*
- * The commit queue of a branch, branches/<incarnation>/queue: a mailbox through which unrelated processes hand small
+ * The commit queue of a branch, branches/<incarnation>/queue: a mailbox in shared memory, through which unrelated processes hand small
  * requests to a leader (coord/queue/combine.h has the protocol). For a graph on an object store, each process has its own
  * in the cache directory.
  *
@@ -7,17 +7,21 @@
  * so any other bytes mean "no offer" and "no reply". Everything that safety depends on is a kernel lock:
  *
  *   slot byte        held by a member while its offer may be published, and until it has read the reply
- *   token byte       likewise; a leader tests this one
+ *   token byte       likewise; a leader tests this one. A member locks those of its next offers along with it
  *   leader byte      held by the process that reads offers and writes replies
  *
- * These are only ever tried, so they have no place in the lock order. An idle handle holds none. When every slot is taken,
- * further members sleep in one line per slot, and each member that leaves a slot wakes the first of its line.
+ * A token that is locked belongs to a living handle, and to an offer that is waiting, committed or yet to be made. So an offer from
+ * before a power loss, a copy or a restore is never published.
+ *
+ * These locks are only ever tried, so they have no place in the lock order. A busy handle keeps its slot and its tokens after a
+ * commit, and then needs no system call for its next offer. When every slot is taken, none is kept. Further members then sleep in one
+ * line per slot, and each member that leaves a slot wakes the first of its line.
  */
 #ifndef COORD_QUEUE_QUEUE_H
 #define COORD_QUEUE_QUEUE_H
 
 #include "coord/stages/run.h"
-#include "platform/linux/file_futex.h"
+#include "platform/linux/file_memory.h"
 #include "store/bucket/sharing.h"
 
 #define CO_QUEUE_SLOTS    128u
@@ -26,12 +30,14 @@
 typedef struct co_queue_offer {
     pf_xxh128 check; /* of what follows, through the last byte of the text */
     uint64_t token;
-    uint64_t since; /* the durable watermark before the offer was posted */
+    uint64_t since;   /* the durable watermark before the offer was posted; if delegated, an earlier one */
+    uint64_t context; /* a hash of the member's path to the graph, and of the host that it acts for */
     pf_id operation, epoch;
     pf_sha256 request;
     uint32_t version, length;
     uint16_t operation_given, has_message;
-    uint32_t voidable; /* the epoch is a region's */
+    uint16_t voidable;     /* the epoch is a region's */
+    uint16_t is_delegated; /* queue invariant 12 */
     char kind[16], actor[ST_ACTOR_MAX], message[ST_MESSAGE_MAX + 8];
     char text[CO_QUEUE_TEXT_MAX];
 } co_queue_offer;
@@ -41,18 +47,20 @@ typedef struct co_queue_offer {
 typedef struct co_queue_reply {
     pf_xxh128 check; /* of what follows */
     uint64_t token;
-    uint64_t generation; /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
-    uint32_t index;      /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
-    uint32_t has_note;   /* written before the reply, in a place of its own */
+    uint64_t generation;     /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
+    uint32_t index;          /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
+    uint16_t has_note;       /* written before the reply, in a place of its own */
+    uint16_t shares_context; /* the leader's context is the offer's */
     pf_id commit;
     int64_t time_us;
     uint64_t inserted, updated, deleted;
 } co_queue_reply;
 
-typedef struct co_queue_board { /* the start of the file */
-    uint32_t round;             /* the futex word; changes when a leader resigns */
-    uint32_t lease_holder;      /* the last leader, */
-    int64_t lease_ns;           /* which expects to lead again before this monotonic time */
+typedef struct co_queue_board {     /* the start of the file */
+    uint32_t round;                 /* the futex word; changes when a leader resigns */
+    uint32_t lease_holder;          /* the last leader, */
+    int64_t lease_ns;               /* which expects to lead again before this monotonic time */
+    uint32_t crowded_until, unused; /* a round, written by members that find no slot */
     uint64_t tokens[CO_QUEUE_SLOTS];
     co_queue_reply replies[CO_QUEUE_SLOTS];
 } co_queue_board;
@@ -61,16 +69,17 @@ typedef struct co_queue {
     pf_file *file;         /* NULL: closed */
     st_shared_file shared; /* on an object store, the owner of `file` */
     uint64_t first_lock;   /* the offset of the leader and slot bytes */
-    pf_file_futex futex;
-    uint32_t id;          /* random, and never 0; it identifies the holder of a lease */
-    uint32_t slot;        /* of its offer; without one, the slot that it tries next */
-    bool crowded;         /* all slots were taken lately, so it does not search for a free one */
-    uint64_t token;       /* of this handle's offer; 0: none */
-    uint64_t last_token;  /* which stays on the board after its withdrawal */
-    uint64_t next_token;  /* counts on from a random start */
-    uint32_t reply_count; /* replies up to this slot are yet to be written */
-    uint32_t replied;     /* the wake bits of their slots */
-    co_queue_board board; /* as last read */
+    pf_file_memory memory;
+    uint32_t id;           /* random, and never 0; it identifies the holder of a lease */
+    uint32_t slot;         /* of its offer; without one, the slot that it tries next */
+    bool crowded;          /* all slots were taken lately, so it does not search for a free one */
+    uint64_t token;        /* of this handle's offer; 0: none */
+    uint64_t last_token;   /* which stays on the board after its withdrawal */
+    uint64_t next_token;   /* counts on from a random start */
+    uint64_t locked_until; /* the first token that it has not locked; 0: it has no slot */
+    uint32_t reply_count;  /* replies up to this slot are yet to be written */
+    uint32_t replied;      /* the wake bits of their slots */
+    co_queue_board board;  /* as last read */
 } co_queue;
 
 /* Does anybody lead or wait in it? Between two rounds, nothing else shows its members. False on any failure. */
@@ -93,8 +102,10 @@ void co_queue_await_round(co_queue *queue, pf_deadline deadline);
 const co_queue_reply *co_queue_own_reply(const co_queue *queue);
 /* The note that goes with that reply; empty if it has none, or the file was damaged since. */
 co_note co_queue_own_note(co_queue *queue);
-/* No leader starts to publish the offer after this. Closes the queue if it cannot unlock. */
+/* Releases the slot. No leader starts to publish the offer after this. Closes the queue if it cannot unlock. */
 void co_queue_withdraw(co_queue *queue);
+/* In place of that, for an offer whose commit was acknowledged. It withdraws if other members may need the slot. */
+void co_queue_keep_slot(co_queue *queue);
 
 /* ---- leaders ---- */
 

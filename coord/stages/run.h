@@ -149,6 +149,7 @@ struct co_run {
     co_read_set left;       /* the terminal reads of the last plan, still to be checked up to the next base */
     uint64_t left_from;     /* the generation of that plan's base */
     bool speculated;        /* an earlier pass was speculative */
+    bool was_declined;      /* in a delegated pass, so the next one does not offer it again */
     uint64_t queued_since;  /* the generation at which it joined a commit queue; 0: it has not */
     uint64_t offered_since; /* on an object store, a leader may have committed it after this generation; 0: none can */
     unsigned free_restarts, restarts;
@@ -158,6 +159,7 @@ struct co_run {
     /* One pass. */
     bool recovered;                /* stage A has completed */
     bool is_cleared, is_confirmed; /* coord/stages/clearance.h */
+    bool is_delegated;             /* coord/queue/combine.h */
     bool speculative;              /* the base is not pinned and may be stale (coord/stages/speculate.h) */
     bool yields;      /* it leads, and has lost to an older offer; it starts over like a stale speculation */
     uint64_t *tables; /* that the plan writes or reads, each once; in write.arena */
@@ -179,6 +181,7 @@ struct co_run {
     int64_t phase_since;                  /* by pf_tally_clock */
     sluice_truth committed, acknowledged; /* what is known if it failed now */
     bool done;
+    bool was_served; /* by the reply of a leader */
     co_receipt receipt;
 };
 

@@ -77,8 +77,6 @@ void pf_volume_park(pf_volume *volume)
     for (uint32_t i = volume->unparked_count; i-- > 0;)
         if (can_park(volume->unparked[i]))
             park(volume->unparked[i]);
-    if (volume->ops->forget_names)
-        volume->ops->forget_names(volume);
 }
 
 void pf_set_aside(pf_file *file)

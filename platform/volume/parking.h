@@ -26,7 +26,7 @@ typedef enum pf_parking {
 void pf_allow_parking(pf_file *file, pf_parking when);
 /* Reopens the file if it is parked. Every other call on the file does that by itself. */
 sluice_status pf_unpark(pf_file *file, sluice_error *err);
-/* Parks all that can be parked, and drops the volume's cache of names. */
+/* Parks all that can be parked. */
 void pf_volume_park(pf_volume *volume);
 
 /* For a holder of any number of locks. Afterwards the file can only be closed, which releases its locks, as the death of

@@ -14,6 +14,8 @@
 #define PF_REGION_BYTES 512u
 
 bool pf_volume_has_regions(const pf_volume *volume);
+/* A hash of the path by which the volume checks its identity. Requires a volume with regions. */
+uint64_t pf_volume_hash_path(pf_volume *volume);
 /* Is the file long enough? It is no counted call, and is false on a volume without regions. */
 sluice_status pf_file_has_region(pf_file *file, bool *ret_has, sluice_error *err);
 /* Tries an exclusive lock on one byte, and then reads the region's first `count` words. One check of the file's full path

@@ -58,7 +58,6 @@ typedef struct pf_volume_ops {
     void (*park)(pf_file *file);
     sluice_status (*unpark)(pf_file *file, sluice_error *err);
     void (*set_aside)(pf_file *file);
-    void (*forget_names)(pf_volume *volume);
 
     /* donor.h, for two volumes of this kind; NULL if it has no hard links */
     sluice_status (*link)(pf_volume *from, const char *path, pf_volume *to, bool *ret_linked, sluice_error *err);
@@ -70,6 +69,7 @@ typedef struct pf_volume_ops {
     /* region.h; NULL if lock files have no region */
     sluice_status (*length)(pf_file *file, uint64_t *ret_length, sluice_error *err);
     bool (*read_region)(pf_file *file, uint64_t *ret_words, size_t count);
+    uint64_t (*hash_path)(pf_volume *volume); /* NULL: all handles have one path */
 } pf_volume_ops;
 
 struct pf_volume { /* first member of each implementation's own */

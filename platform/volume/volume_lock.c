@@ -133,6 +133,12 @@ bool pf_volume_has_regions(const pf_volume *volume)
     return volume->ops->read_region != NULL;
 }
 
+uint64_t pf_volume_hash_path(pf_volume *volume)
+{
+    PF_ASSERT(pf_volume_has_regions(volume));
+    return volume->ops->hash_path ? volume->ops->hash_path(volume) : 0;
+}
+
 sluice_status pf_file_has_region(pf_file *file, bool *ret_has, sluice_error *err)
 {
     uint64_t length = 0;

@@ -188,31 +188,11 @@ static sluice_status sync_dir(pf_volume *volume, const char *path, sluice_error 
     return status;
 }
 
-/* Opens a path for its attributes. The absence of one that is asked for repeatedly is cached. -1 and errno. */
-static int open_attributes(pf_posix_volume *volume, const char *path)
-{
-    pf_posix_absence *absence = pf_posix_names_find_absence(volume, path);
-    const uint64_t version = absence ? pf_posix_names_version(volume) : 0;
-    if (version != 0 && absence->version == version) {
-        errno = ENOENT;
-        return -1;
-    }
-    const bool watched = version != 0 && pf_posix_names_watch(volume, path);
-    int fd = pf_posix_open_beneath(volume, path, O_PATH | O_NOFOLLOW);
-    if (fd >= 0 || errno != ENOENT)
-        return fd;
-    if (absence)
-        absence->version = watched ? version : 0;
-    else
-        pf_posix_names_add_absence(volume, path);
-    return fd;
-}
-
 static sluice_status stat_path(pf_volume *volume, const char *path, pf_stat *ret_stat, sluice_error *err)
 {
     struct stat st;
     sluice_status status = SLUICE_OK;
-    int fd = open_attributes(pf_posix_of(volume), path);
+    int fd = pf_posix_open_beneath(pf_posix_of(volume), path, O_PATH | O_NOFOLLOW);
 
     if (fd < 0)
         return pf_volume_fail(err, errno, "examining", path);
@@ -310,13 +290,6 @@ static sluice_status list(pf_volume *volume, const char *path, pf_list_fn *each,
     return status;
 }
 
-static void forget_names(pf_volume *volume)
-{
-    pf_posix_fork_hold(pf_posix_of(volume));
-    pf_posix_names_close(pf_posix_of(volume));
-    pf_posix_fork_allow(pf_posix_of(volume));
-}
-
 const pf_volume_ops pf_posix_ops = {
     .close = pf_posix_close,
     .check_identity = pf_posix_check_identity,
@@ -349,9 +322,9 @@ const pf_volume_ops pf_posix_ops = {
     .park = pf_posix_park,
     .unpark = pf_posix_unpark,
     .set_aside = pf_posix_set_aside,
-    .forget_names = forget_names,
     .shrink = pf_posix_shrink,
     .exchange = pf_posix_exchange,
     .length = pf_posix_length,
     .read_region = pf_posix_read_region,
+    .hash_path = pf_posix_hash_path,
 };

@@ -18,27 +18,6 @@
 
 typedef struct pf_posix_file pf_posix_file;
 
-/* Each commit tests that two marker files are absent. The other entries keep occasional misses from evicting those. */
-#define PF_POSIX_ABSENCES 4u
-
-typedef struct pf_posix_absence {
-    char path[64];    /* that was not found; empty in an unused entry */
-    uint64_t version; /* of the names, in which that holds; 0: none */
-} pf_posix_absence;
-
-typedef struct pf_posix_names { /* volume_posix_names.c; zeroed at first */
-    uint64_t version;           /* 0: nothing is cached, and `fd` is not open */
-    uint64_t retired;           /* the last version of a closed `fd`: versions never repeat */
-    int fd;
-    unsigned checks; /* in this period */
-    pf_deadline period;
-    bool just_locked;        /* and the queue was not read since */
-    int64_t shared_until_ns; /* so long its last read stands, */
-    uint64_t changes;        /* unless the volume has itself changed more names than these */
-    pf_posix_absence absences[PF_POSIX_ABSENCES];
-    unsigned next_absence; /* the entry to replace */
-} pf_posix_names;
-
 typedef struct pf_posix_volume {
     pf_volume base;
     int root;   /* the folder itself, open for reading: every path is resolved beneath it */
@@ -51,7 +30,6 @@ typedef struct pf_posix_volume {
     bool read_only_mount; /* links, owners and modes are the medium's, and cannot be corrected */
     bool remote;          /* a file may vanish under a mapping, which would be SIGBUS */
     bool aside_probed, aside_works;
-    pf_posix_names names;
     bool guarded; /* volume_posix_fork.c; then listed there, with all of its files: */
     struct pf_posix_volume *next, *previous;
     pf_posix_file *files;
@@ -62,7 +40,6 @@ struct pf_posix_file {
     int fd;
     dev_t device;
     ino_t inode;
-    uint64_t named_version;         /* of the volume's names, in which its path leads to it; 0: none */
     pf_posix_file *next, *previous; /* of a guarded volume */
     void *aside;                    /* the mapping that has replaced `fd`, */
     pid_t aside_in;                 /* in this process */
@@ -96,21 +73,6 @@ int pf_posix_make_folder_at(int parent, const char *name, mode_t mode);
 /* Is this statfs magic that of a filesystem which only this kernel changes? (preflight.c) */
 bool pf_filesystem_is_local(long magic);
 void pf_posix_fill_stat(const struct stat *from, pf_stat *ret_stat);
-/* ---- volume_posix_names.c ---- */
-
-/* Changes whenever a watched name may have changed. 0: answers cannot be cached. */
-uint64_t pf_posix_names_version(pf_posix_volume *volume);
-/* Call it after reading the version and before looking at the path. False: the answer must not be cached. */
-bool pf_posix_names_watch(const pf_posix_volume *volume, const char *path);
-/* The entry of a path that was recently not found, or NULL. */
-pf_posix_absence *pf_posix_names_find_absence(pf_posix_volume *volume, const char *path);
-/* Replaces the oldest entry with one for a path that has none, unless the path is too long. */
-void pf_posix_names_add_absence(pf_posix_volume *volume, const char *path);
-/* For each call that takes or releases a lock. */
-void pf_posix_names_note_lock(pf_posix_volume *volume, bool locked);
-/* For each test of a lock. The next check reads the queue again; if a lock came just before, later checks share that. */
-void pf_posix_names_note_test(pf_posix_volume *volume);
-void pf_posix_names_close(pf_posix_volume *volume);
 
 /* ---- volume_posix_group.c ---- */
 
@@ -128,6 +90,7 @@ void pf_posix_release_aside(pf_posix_file *file);
 
 sluice_status pf_posix_length(pf_file *file, uint64_t *ret_length, sluice_error *err);
 bool pf_posix_read_region(pf_file *base, uint64_t *ret_words, size_t count);
+uint64_t pf_posix_hash_path(pf_volume *volume);
 void pf_posix_unmap_region(pf_posix_file *file);
 
 /* ---- volume_posix_fork.c ---- */

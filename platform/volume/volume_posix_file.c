@@ -215,13 +215,8 @@ sluice_status pf_posix_file_stat(pf_file *file, pf_stat *ret_stat, sluice_error 
  * fine-grained one, and without a journal the flush behind that write then writes the inode too. */
 sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
 {
-    pf_posix_file *open_one = pf_posix_file_of(file);
-    pf_posix_volume *volume = pf_posix_of(file->volume);
-    const uint64_t version = pf_posix_names_version(volume);
-    if (version != 0 && open_one->named_version == version)
-        return SLUICE_OK;
-    const bool watched = pf_posix_names_watch(volume, file->path);
-    const int root = volume->root;
+    const pf_posix_file *open_one = pf_posix_file_of(file);
+    const int root = pf_posix_of(file->volume)->root;
     struct statx named_one; /* whatever lies on the way to the name: it leads to this very file, or not */
     struct stat st = {0};
     int result = statx(root, file->path, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_NLINK, &named_one);
@@ -238,7 +233,6 @@ sluice_status pf_posix_file_check_identity(pf_file *file, sluice_error *err)
     bool same = result == 0 && st.st_ino == open_one->inode && st.st_dev == open_one->device;
     if (same && file->access == PF_WRITE && st.st_nlink > 1) /* a write would change the copy too */
         return fail_links(file->path, st.st_nlink, err);
-    open_one->named_version = same && watched ? version : 0;
     return same ? SLUICE_OK : pf_fail(err, SLUICE_FENCED, "%s was moved or replaced", file->path);
 }
 

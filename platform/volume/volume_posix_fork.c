@@ -42,7 +42,6 @@ static void in_child(void)
             (void)close(file->fd);
             file->fd = -1;
         }
-        pf_posix_names_close(volume);
         (void)close(volume->root);
         volume->root = -1;
         volume->base.left = true;

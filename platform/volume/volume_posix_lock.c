@@ -17,10 +17,6 @@ static int lock_command(const pf_file *file, int command, short type, uint64_t s
 
     *ret_lock = (struct flock){
         .l_type = type, .l_whence = SEEK_SET, .l_start = (off_t)start, .l_len = (off_t)length, .l_pid = 0};
-    if (command == F_OFD_GETLK)
-        pf_posix_names_note_test(pf_posix_of(file->volume));
-    else
-        pf_posix_names_note_lock(pf_posix_of(file->volume), type != F_UNLCK);
     do {
         result = fcntl(((const pf_posix_file *)file)->fd, command, ret_lock);
     } while (result != 0 && errno == EINTR);

@@ -4,6 +4,7 @@
  * A mapping keeps its open file description alive, with all locks of that, also in a forked child. So the region is mapped
  * through a descriptor of its own, which never holds a lock.
  */
+#include "platform/digest.h"
 #include "platform/join.h"
 #include "platform/volume/region.h"
 #include "platform/volume/volume_posix.h"
@@ -12,6 +13,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdatomic.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -61,6 +63,12 @@ bool pf_posix_read_region(pf_file *base, uint64_t *ret_words, size_t count)
     for (size_t i = 0; i < count; i++)
         ret_words[i] = atomic_load(&words[i]);
     return true;
+}
+
+uint64_t pf_posix_hash_path(pf_volume *volume)
+{
+    const char *path = pf_posix_of(volume)->path;
+    return pf_xxh64_of(path, strlen(path));
 }
 
 void pf_posix_unmap_region(pf_posix_file *file)

@@ -284,7 +284,6 @@ void pf_posix_close(pf_volume *base)
     pf_posix_volume *volume = pf_posix_of(base);
 
     pf_posix_fork_unlist(volume);
-    pf_posix_names_close(volume);
     if (volume->root >= 0)
         (void)close(volume->root);
     free(volume->path);

@@ -3,7 +3,7 @@
  */
 #include "platform/check.h"
 #include "platform/linux/cgroup.h"
-#include "platform/linux/file_futex.h"
+#include "platform/linux/file_memory.h"
 #include "platform/linux/lock_holder.h"
 #include "platform/net/http_client.h"
 #include "platform/process/watch.h"
@@ -149,29 +149,42 @@ pf_holder pf_lock_holder(pf_file *file, uint64_t byte)
     return (pf_holder){0};
 }
 
-/* ---- the commit queue polls instead of using futexes ---- */
+/* ---- the commit queue uses reads and writes instead of a mapping, and polls instead of using futexes ---- */
 
-sluice_status pf_file_futex_open(pf_volume *volume, const char *path, pf_file_futex *ret_futex, sluice_error *err)
+sluice_status pf_file_memory_open(pf_file *file, pf_file_memory *ret_memory, sluice_error *err)
 {
-    *ret_futex = (pf_file_futex){0};
+    *ret_memory = (pf_file_memory){.file = file};
     return SLUICE_OK;
 }
 
-void pf_file_futex_close(pf_file_futex *futex)
+sluice_status pf_file_memory_read(pf_file_memory *memory, uint64_t offset, void *bytes, size_t length,
+                                  sluice_error *err)
+{
+    return pf_read_padded(memory->file, offset, bytes, length, err);
+}
+
+sluice_status pf_file_memory_write(pf_file_memory *memory, uint64_t offset, const void *bytes, size_t length,
+                                   sluice_error *err)
+{
+    return pf_write(memory->file, offset, bytes, length, err);
+}
+
+void pf_file_memory_close(pf_file_memory *memory)
 {
 }
 
-void pf_file_futex_wait(const pf_file_futex *futex, size_t offset, uint32_t value, uint32_t bits, pf_deadline deadline)
+void pf_file_memory_wait(const pf_file_memory *memory, size_t offset, uint32_t value, uint32_t bits,
+                         pf_deadline deadline)
 {
     pf_sleep_until(min(deadline.monotonic_ns, pf_monotonic_ns() + QUEUE_POLL_NS));
 }
 
-bool pf_file_futex_wake(const pf_file_futex *futex, size_t offset, uint32_t bits, int count)
+bool pf_file_memory_wake(const pf_file_memory *memory, size_t offset, uint32_t bits, int count)
 {
     return false;
 }
 
-bool pf_file_futex_yield(const pf_file_futex *futex)
+bool pf_file_memory_yield(const pf_file_memory *memory)
 {
     (void)SwitchToThread();
     return true;

@@ -1,5 +1,6 @@
 /* See store/graph/guard.h. */
 #include "store/graph/guard.h"
+#include "platform/digest.h"
 #include "platform/failpoint.h"
 #include "platform/reason.h"
 #include "platform/s3/s3.h"
@@ -22,6 +23,11 @@ static st_guard own; /* only its host */
 void st_guard_act_for(const char *host)
 {
     (void)snprintf(own.host, sizeof own.host, "%s", host);
+}
+
+uint64_t st_guard_hash_actor(void)
+{
+    return pf_xxh64_of(own.host, strlen(own.host));
 }
 
 bool st_guard_admits(const st_guard *guard)

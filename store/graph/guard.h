@@ -28,6 +28,7 @@ typedef struct st_guard {
 /* From now on this process, and each that it forks, acts for the host with this socket. Call it before any thread starts. */
 void st_guard_act_for(const char *host);
 bool st_guard_admits(const st_guard *guard); /* this process? */
+uint64_t st_guard_hash_actor(void);          /* equal in processes that the same guards admit */
 
 st_guard st_guard_read(pf_volume *volume);
 /* Sets the guard, or removes it unless `is_set`. On an object store this is a transaction; in a directory it flushes nothing. */

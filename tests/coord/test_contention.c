@@ -225,7 +225,7 @@ static void a_member_stays_while_rounds_go_on(void **state)
         pf_sleep_until(pf_deadline_in_ms(ROUND_MS).monotonic_ns);
         queue.board.round++;
         ASSERT_OK(pf_write(queue.file, 0, &queue.board.round, sizeof queue.board.round, &err));
-        (void)pf_file_futex_wake(&queue.futex, 0, UINT32_MAX, 1);
+        (void)pf_file_memory_wake(&queue.memory, 0, UINT32_MAX, 1);
         ASSERT_OK(co_queue_read_tokens(&queue, &err));
         stalled |= pf_deadline_passed(patience); /* on a busy machine */
         patience = pf_deadline_in_ms(PATIENCE_MS / 2);

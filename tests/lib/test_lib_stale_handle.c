@@ -1,5 +1,5 @@
 /*
- * A busy handle remembers its head, its log's index and the results of name checks. These tests change the graph behind
+ * A busy handle remembers its head, its log's index and the results of its checks. These tests change the graph behind
  * it: by gc, by a restore in place, by a hard link and by a mount.
  */
 #include "coord/queue/companion.h"
@@ -7,7 +7,6 @@
 #include "lib_fixture.h"
 #include "platform/clock.h"
 #include "platform/failpoint.h"
-#include "platform/volume/volume_posix.h"
 #include "tests/support/folder.h"
 #include <sched.h>
 #include <sluice/call.h>
@@ -230,15 +229,11 @@ static void a_restore_and_a_segment_switch_fence_open_handles(void **state)
     expect_refusal_after_restore(*state, ST_SEGMENT_FIRST / ST_RECORD_ALIGN + 2);
 }
 
-/* ---- names that change without an inotify event ---- */
+/* ---- changes that no writer announces ---- */
 
 static void make_busy(const lib_fixture *fixture)
 {
-    pf_posix_volume *volume = pf_posix_of(st_graph_volume(fixture->graph->graph));
-    for (unsigned i = 0; i < 1000000 && pf_posix_names_version(volume) == 0; i++)
-        continue;
-    assert_int_not_equal(volume->names.version, 0);
-    commit_notes(fixture->graph, 4);
+    commit_notes(fixture->graph, 40); /* so it has a clearance */
 }
 
 static void outwait_name_cache(void)

@@ -410,7 +410,6 @@ static void handles_are_closed_on_exec(void **state)
     pf_volume_close(volume);
 }
 
-/* Checks until the volume answers from its cache of names, where the system gives it one. */
 static void check_often(pf_volume *volume, pf_file *file)
 {
     pf_stat stat;
