@@ -399,6 +399,17 @@ class Untraced(ProgramTest):
         self.edit("MATCH (n {k: 'b'}) SET n.v = 7")
         self.check([7])
 
+    def test_both_sides_undo_an_overwrite(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 2})")
+        self.replace("loader", N="k,v\na,1\nc,3\n")
+        self.done("merge", "G", "loader", "--into", "editor")
+        for branch in "loader", "editor":
+            self.done("undo", "G", "head", "--branch", branch)
+        self.check([1, 2])
+        self.edit("MATCH (n {k: 'a'}) SET n.v = 7")
+        self.check([2, 7], wins="editor")
+        self.check([1, 2], wins="loader")
+
     def test_a_relationship_that_gains_a_unique_value(self) -> None:
         self.begin(None, UNIQUE_NAME, "CREATE CONSTRAINT FOR ()-[r:K]-() REQUIRE r.v IS UNIQUE",
                    "CREATE (:L {k: 'a'})-[:K {w: 1}]->(:L {k: 'b'})")

@@ -58,7 +58,7 @@ typedef struct search {
     bool was_empty;        /* at a base */
     bool synced, reverted; /* the kind of the commit that is certain */
     bool applied;          /* a schema */
-    bool ignores_syncs;
+    bool ignores_syncs, ignores_reverts;
     bool has_doubtful_merge; /* that may have brought a replacement of the table */
     bool has_gaps;           /* gc has dropped the records of some commits */
 } search;
@@ -117,8 +117,9 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
     const bool syncs = strcmp(commit->kind, "sync") == 0;
     if (!adds_rows(commit, s->table) || (syncs && s->ignores_syncs))
         return SLUICE_OK;
+    const bool reverts = strcmp(commit->kind, "revert") == 0 && !s->ignores_reverts;
     s->synced = syncs;
-    if (s->synced || ((loads || strcmp(commit->kind, "revert") == 0) && commit->deleted > 0))
+    if (s->synced || ((loads || reverts) && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
         return SLUICE_OK;
@@ -340,6 +341,7 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     if (job->options->undo) { /* both sides are searched as a target is */
         const st_view *undone = st_snapshot_view(job->bases[0].snapshot);
         s->found = source ? POSSIBLE : s->found;
+        s->ignores_reverts = !source; /* they restore the row ids that the undo would */
         ours = source ? undone : ours;
         theirs = source ? theirs : undone;
         source = false;
