@@ -248,7 +248,9 @@ class Keyless(ProgramTest):
         self.done("undo", "G", "head", "--branch", "one")
         self.edit("MATCH (s:Shop {name: 'a'}) DETACH DELETE s")
         self.edit("MATCH (s:Shop {name: 'b'}) SET s.staff = 9")
-        self.check(["b,1,9", "c,2,0"])
+        self.check("conflict divergent-replace: Shop")
+        self.check(["b,1,9", "c,2,0"], wins="two")
+        self.check(["a,1,0", "b,1,0", "c,2,0"], wins="one")
 
     def test_an_edge_to_a_new_target_is_not_lost_unnoticed(self) -> None:
         self.done("query", "G", "CREATE (:City {id: 4, name: 'Riga'})", "--branch", "one")

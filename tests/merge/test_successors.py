@@ -397,7 +397,21 @@ class Untraced(ProgramTest):
         self.done("undo", "G", "head", "--branch", "loader")
         self.edit("MATCH (n {k: 'a'}) DELETE n")
         self.edit("MATCH (n {k: 'b'}) SET n.v = 7")
-        self.check([7])
+        self.check([7], wins="editor")
+        self.check([1, 2], wins="loader")
+        refusal = self.run_program("merge", "G", "loader", "--into", "editor")
+        self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 2), refusal.out)
+
+    def test_undone_statements_unite_no_equal_rows(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'a', v: 1})")
+        for branch, value in ("loader", 2), ("editor", 3):
+            self.done("query", "G", "MATCH (n) DELETE n CREATE (:N {k: 'y', v: 9})", "--branch", branch)
+            self.done("undo", "G", "head", "--branch", branch)
+            self.done("query", "G", f"CREATE (:N {{k: 'z', v: {value}}})", "--branch", branch)
+        self.check([1, 2, 3], *DOUBT)
+        self.edit("MATCH (n {v: 3}) SET n.v = 2")
+        self.check("a revert or the expired history may hide")
+        self.assertIn("conflict look-alike", self.run_program("merge", "G", "loader", "--into", "editor", *DOUBT).out)
 
     def test_both_sides_undo_an_overwrite(self) -> None:
         self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 2})")
@@ -405,7 +419,7 @@ class Untraced(ProgramTest):
         self.done("merge", "G", "loader", "--into", "editor")
         for branch in "loader", "editor":
             self.done("undo", "G", "head", "--branch", branch)
-        self.check([1, 2])
+        self.check([1, 2], *DOUBT)
         self.edit("MATCH (n {k: 'a'}) SET n.v = 7")
         self.check([2, 7], wins="editor")
         self.check([1, 2], wins="loader")

@@ -5,7 +5,7 @@
  * | Commit that adds rows to the table        | Evidence                                            |
  * |-------------------------------------------|-----------------------------------------------------|
  * | a sync, or a load that also deleted rows  | certain: kind and counts outlive gc                 |
- * | a revert that also deleted rows           | certain, since it may take back such a load         |
+ * | a revert that also deleted rows           | possible, since it may take back such a load        |
  * | another load, whose record is retained    | certain if its change set has the entire table      |
  * | another load, whose record has expired    | possible if the table was empty at a base           |
  * | one that this graph has never seen        | what its merge lists (store/state/replacements.h)   |
@@ -119,7 +119,9 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
         return SLUICE_OK;
     const bool reverts = strcmp(commit->kind, "revert") == 0 && !s->ignores_reverts;
     s->synced = syncs;
-    if (s->synced || ((loads || reverts) && commit->deleted > 0))
+    if (reverts && commit->deleted > 0)
+        s->found = POSSIBLE;
+    if (s->synced || (loads && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
         return SLUICE_OK;

@@ -204,11 +204,12 @@ static sluice_status settle(mrg_table *table, const mrg_changed_row *row, bool s
 
 static sluice_status report(const matching *all, const mrg_changed_row *row, sluice_error *err)
 {
-    static const char *const texts[2][2] = {
-        {"replaced by a load here, changed or deleted in the other branch",
-         "changed or deleted here, replaced by a load in the other branch"},
-        {"perhaps replaced by a load here, whose history has expired; changed or deleted in the other branch",
-         "changed or deleted here; perhaps replaced by a load in the other branch, whose history has expired"}};
+    static const char *const texts[2][2] = {{"replaced by a load here, changed or deleted in the other branch",
+                                             "changed or deleted here, replaced by a load in the other branch"},
+                                            {"perhaps replaced here, by a revert or by a load whose history has "
+                                             "expired; changed or deleted in the other branch",
+                                             "changed or deleted here; perhaps replaced in the other branch, by a "
+                                             "revert or by a load whose history has expired"}};
     mrg_job *job = all->groups.job;
     st_table_reader *base = NULL;
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), all->table->type->table, &base, err));

@@ -222,7 +222,8 @@ static sluice_status report(const grouping *all, const group *of, sluice_error *
                        : all->table->ends ? "both branches replaced the type, with different edges between these nodes"
                                           : "both branches replaced the type, with different rows";
     if (all->is_assumed)
-        text = "both branches have changed these rows, and the expired history may hide that both replaced the type";
+        text = "both branches have changed these rows, and a revert or the expired history may hide that both replaced "
+               "the type";
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, of->reader, of->place, NULL,
                         &st_snapshot_view(job->write->base)->head, &job->result->source_head, text, err));
     if (all->is_assumed && !job->options->undo)
