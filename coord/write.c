@@ -168,7 +168,7 @@ static sluice_status run_cleared_pass(co_run *run, sluice_error *err)
 }
 
 /* Only offers the write to a leader. True if that has decided it, with *ret_status. Otherwise the run begins like a new one, unless
- * it is done with the receipt of another attempt. */
+ * it is cancelled, or done with the receipt of another attempt. */
 static bool run_delegated_pass(co_run *run, sluice_status *ret_status, sluice_error *err)
 {
     run->is_delegated = true;
@@ -179,9 +179,9 @@ static bool run_delegated_pass(co_run *run, sluice_status *ret_status, sluice_er
     run->is_delegated = false;
     if (run->done)
         return !run->receipt.repeated;
-    if (status != SLUICE_OK && run->committed != SLUICE_FALSE) {
+    if (status == SLUICE_CANCELLED || (status != SLUICE_OK && run->committed != SLUICE_FALSE)) {
         *ret_status = run->target.explain(run, status, err);
-        return true;
+        return run->committed != SLUICE_FALSE;
     }
     co_run_start_over(run, err);
     return false;

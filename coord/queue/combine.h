@@ -11,6 +11,7 @@
  *      and runs the write itself, so errors, conflicts and restarts have one path. Queue failures never fail a write.
  *   2. A leader publishes an offer only if its token was locked while the leader held LK_BYTE_GUESTS. So once a
  *      member has unlocked its token and seen that byte free, or passed the publish lock, the log holds the outcome.
+ *      Only a member whose commit was acknowledged may keep the lock. If its offer reappears, invariant 3 applies.
  *   3. Both sides search the log after the offer's `since` for its operation, so it commits at most once, whichever
  *      leaders die and however many receipts expire.
  *   4. An offer is planned on a base no older than `since`, so it sees all that was acknowledged before it began.
@@ -37,7 +38,7 @@
  * path to the graph, and the host that the process acts for.
  *  12. A delegated offer is taken only by a leader with its context, which checks the path and the guard after it has read the
  *      offer. Its `since` is the member's last commit, which bounds the search of invariant 3. For invariant 4, the leader reads the
- *      watermark itself, unless stage G will confirm that its base is the head.
+ *      watermark itself, unless it saw the offer before it chose its base, or stage G will confirm that its base is the head.
  *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
@@ -84,6 +85,7 @@ typedef struct co_combiner { /* kept with the graph handle */
     uint32_t fresh_offers;  /* in this round, of members that had seen its base */
     pf_deadline plan_until; /* on an object store, where plans may download, later guests wait for the next round */
     co_queue_offer offer;   /* scratch */
+    uint64_t early_tokens[CO_QUEUE_SLOTS]; /* on the board when it began to lead */
     co_companion *companions;
     uint32_t companion_count;
     lk_gates *gates;  /* of the guests */

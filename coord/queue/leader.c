@@ -175,15 +175,23 @@ static void plan_companions(const co_run *run)
 }
 
 /* Has the base all that was acknowledged before the offer, which was just read (queue invariants 4 and 12)? */
-static bool is_base_recent(const co_run *run, const co_queue_offer *offer)
+static bool is_base_recent(const co_run *run, uint32_t slot, const co_queue_offer *offer)
 {
     const uint64_t base = st_snapshot_view(run->write.base)->generation;
     uint64_t watermark = 0;
     if (offer->since > base)
         return false;
-    if (!offer->is_delegated || run->speculative)
+    if (!offer->is_delegated || run->speculative || offer->token == co_combiner_of(run)->early_tokens[slot])
         return true;
     return st_log_read_watermark(run->log, &watermark, NULL) == SLUICE_OK && watermark <= base;
+}
+
+/* Stage G could not search further back than its horizon, so such an offer would wait for ever. */
+static bool accepts_delegation(const co_run *run, const co_queue_offer *offer)
+{
+    const uint64_t base = st_snapshot_view(run->write.base)->generation;
+    const bool is_old = offer->since < base && base - offer->since > CO_HORIZON / 4;
+    return offer->context == co_combiner_of(run)->context && !is_old;
 }
 
 static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
@@ -193,11 +201,11 @@ static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
     bool intact = co_queue_fetch(queue, slot, offer);
     const uint64_t base = st_snapshot_view(run->write.base)->generation;
     co_combiner_of(run)->fresh_offers += intact && offer->since >= base;
-    if (intact && offer->is_delegated && offer->context != co_combiner_of(run)->context) {
+    if (intact && offer->is_delegated && !accepts_delegation(run, offer)) {
         decline(queue, slot, offer->token);
         return;
     }
-    if (intact && !is_base_recent(run, offer))
+    if (intact && !is_base_recent(run, slot, offer))
         return;
     if (intact && st_is_bucket(run->volume) && strcmp(offer->kind, run->adapter->kind) != 0)
         return; /* it waits for a leader of its kind, since alone it would compete for the swap */

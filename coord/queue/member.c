@@ -319,6 +319,7 @@ static void lead(co_run *run, co_combiner *combiner)
     combiner->group.settle = co_guests_settle;
     combiner->group.resign = st_is_bucket(run->volume) ? resign_after_swap : resign;
     combiner->has_planned = false;
+    memcpy(combiner->early_tokens, combiner->queue.board.tokens, sizeof combiner->early_tokens);
     run->group = &combiner->group;
 }
 

@@ -1,4 +1,4 @@
-/* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer, then the notes. */
+/* The queue file (coord/queue/queue.h): the board in the first block, then one block per slot for its offer and its note. */
 #include "coord/queue/queue.h"
 #include "platform/check.h"
 #include "platform/sabotage.h"
@@ -22,9 +22,10 @@ typedef struct sealed_note {
     uint64_t token;
     co_note note;
 } sealed_note;
-#define NOTE_AT(slot) (BLOCK * (CO_QUEUE_SLOTS + 1) + (slot) * sizeof(sealed_note))
+#define NOTE_AT(slot) (BLOCK * ((slot) + 2) - sizeof(sealed_note))
 
-static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) <= BLOCK, "each fits its block");
+static_assert(sizeof(co_queue_board) <= BLOCK && sizeof(co_queue_offer) + sizeof(sealed_note) <= BLOCK,
+              "each fits its block");
 static_assert(CO_QUEUE_SLOTS + 1 == PF_MEMORY_BLOCKS, "the board and the offers are mapped");
 
 static sluice_status try_byte(co_queue *queue, uint64_t byte, bool *ret_taken, sluice_error *err)
@@ -58,6 +59,24 @@ static sluice_status write_board(co_queue *queue, size_t offset, size_t length, 
     return pf_file_memory_write(&queue->memory, offset, (const uint8_t *)&queue->board + offset, length, err);
 }
 
+static sluice_status read_reply(co_queue *queue, sluice_error *err)
+{
+    const size_t offset = offsetof(co_queue_board, replies) + queue->slot * sizeof(co_queue_reply);
+    return read_board(queue, offset, sizeof(co_queue_reply), err);
+}
+
+/* Asks busy handles to keep no slot, and chooses the line to wait in. An idle handle never leaves a slot that it has kept. */
+static sluice_status join_line(co_queue *queue, sluice_error *err)
+{
+    queue->board.crowded_until = queue->board.round + CROWDED_ROUNDS;
+    PF_TRY(write_board(queue, offsetof(co_queue_board, crowded_until), sizeof queue->board.crowded_until, err));
+    PF_TRY(read_board(queue, token_at(queue->slot), sizeof(uint64_t), err));
+    PF_TRY(read_reply(queue, err));
+    if (queue->slot < KEPT_SLOTS && !co_queue_is_waiting(queue, queue->slot))
+        queue->slot += KEPT_SLOTS;
+    return SLUICE_OK;
+}
+
 /* Low slots are preferred, since those can be kept. */
 static sluice_status take_slot(co_queue *queue, bool *ret_taken, sluice_error *err)
 {
@@ -71,8 +90,12 @@ static sluice_status take_slot(co_queue *queue, bool *ret_taken, sluice_error *e
     queue->crowded |= !*ret_taken;
     if (*ret_taken)
         return SLUICE_OK;
-    queue->board.crowded_until = queue->board.round + CROWDED_ROUNDS;
-    return write_board(queue, offsetof(co_queue_board, crowded_until), sizeof queue->board.crowded_until, err);
+    const uint32_t tried = queue->slot;
+    PF_TRY(join_line(queue, err));
+    if (queue->slot == tried)
+        return SLUICE_OK;
+    PF_TRY(read_board(queue, token_at(queue->slot), sizeof(uint64_t), err));
+    return try_byte(queue, BYTE_SLOTS + queue->slot, ret_taken, err);
 }
 
 static void find_path(uint64_t incarnation, char ret_path[PATH_ROOM])
@@ -145,8 +168,7 @@ sluice_status co_queue_read(co_queue *queue, sluice_error *err)
     PF_TRY(read_board(queue, 0, offsetof(co_queue_board, tokens), err));
     if (!queue->token)
         return read_board(queue, token_at(queue->slot), sizeof(uint64_t), err);
-    return read_board(queue, offsetof(co_queue_board, replies) + queue->slot * sizeof(co_queue_reply),
-                      sizeof(co_queue_reply), err);
+    return read_reply(queue, err);
 }
 
 static pf_xxh128 checksum(const void *message, size_t length)
@@ -208,10 +230,10 @@ const co_queue_reply *co_queue_own_reply(const co_queue *queue)
 co_note co_queue_own_note(co_queue *queue)
 {
     sealed_note sealed;
-    bool intact = queue->board.replies[queue->slot].has_note &&
-                  pf_read_padded(queue->file, NOTE_AT(queue->slot), &sealed, sizeof sealed, NULL) == SLUICE_OK &&
-                  sealed.token == queue->token && is_intact(&sealed, sizeof sealed) &&
-                  sealed.note.length <= CO_NOTE_MAX;
+    bool intact =
+        queue->board.replies[queue->slot].has_note &&
+        pf_file_memory_read(&queue->memory, NOTE_AT(queue->slot), &sealed, sizeof sealed, NULL) == SLUICE_OK &&
+        sealed.token == queue->token && is_intact(&sealed, sizeof sealed) && sealed.note.length <= CO_NOTE_MAX;
     return intact ? sealed.note : (co_note){0};
 }
 
@@ -233,7 +255,9 @@ void co_queue_withdraw(co_queue *queue)
 void co_queue_keep_slot(co_queue *queue)
 {
     const co_queue_reply *reply = co_queue_own_reply(queue);
-    const bool is_crowded = queue->board.crowded_until - queue->board.round - 1 < CROWDED_ROUNDS;
+    const bool is_crowded =
+        read_board(queue, offsetof(co_queue_board, crowded_until), sizeof(uint32_t), NULL) != SLUICE_OK ||
+        queue->board.crowded_until - queue->board.round - 1 < CROWDED_ROUNDS;
     PF_ALWAYS(reply && reply->generation > 0);
     if (is_crowded || queue->slot >= KEPT_SLOTS)
         co_queue_withdraw(queue);
@@ -300,7 +324,7 @@ sluice_status co_queue_write_note(co_queue *queue, uint32_t slot, uint64_t token
 {
     sealed_note sealed = {.token = token, .note = *note};
     sealed.check = checksum(&sealed, sizeof sealed);
-    return pf_write(queue->file, NOTE_AT(slot), &sealed, sizeof sealed, err);
+    return pf_file_memory_write(&queue->memory, NOTE_AT(slot), &sealed, sizeof sealed, err);
 }
 
 void co_queue_set_reply(co_queue *queue, uint32_t slot, co_queue_reply reply)
@@ -334,7 +358,7 @@ sluice_status co_queue_resign(co_queue *queue, int64_t lease_ns, sluice_error *e
     board->round++;
     board->lease_holder = queue->id;
     board->lease_ns = lease_ns;
-    PF_TRY(write_board(queue, 0, offsetof(co_queue_board, crowded_until), err));
+    PF_TRY(write_board(queue, 0, offsetof(co_queue_board, tokens), err));
     PF_TRY(co_queue_unlead(queue, err));
     /* A leader that comes back serves the others without waking them first. */
     (void)pf_file_memory_wake(&queue->memory, 0, lease_ns > 0 ? queue->replied : UINT32_MAX, INT32_MAX);

@@ -14,7 +14,7 @@
  * before a power loss, a copy or a restore is never published.
  *
  * These locks are only ever tried, so they have no place in the lock order. A busy handle keeps its slot and its tokens after a
- * commit, and then needs no system call for its next offer. When every slot is taken, none is kept. Further members then sleep in one
+ * commit, and then needs no system call for its next offer. When every slot is taken, busy handles keep none. Further members then sleep in one
  * line per slot, and each member that leaves a slot wakes the first of its line.
  */
 #ifndef COORD_QUEUE_QUEUE_H
@@ -30,14 +30,14 @@
 typedef struct co_queue_offer {
     pf_xxh128 check; /* of what follows, through the last byte of the text */
     uint64_t token;
-    uint64_t since;   /* the durable watermark before the offer was posted; if delegated, an earlier one */
-    uint64_t context; /* a hash of the member's path to the graph, and of the host that it acts for */
+    uint64_t since; /* the durable watermark before the offer was posted; if delegated, an earlier one */
     pf_id operation, epoch;
     pf_sha256 request;
     uint32_t version, length;
     uint16_t operation_given, has_message;
     uint16_t voidable;     /* the epoch is a region's */
     uint16_t is_delegated; /* queue invariant 12 */
+    uint64_t context;      /* a hash of the member's path to the graph, and of the host that it acts for */
     char kind[16], actor[ST_ACTOR_MAX], message[ST_MESSAGE_MAX + 8];
     char text[CO_QUEUE_TEXT_MAX];
 } co_queue_offer;
@@ -56,13 +56,13 @@ typedef struct co_queue_reply {
     uint64_t inserted, updated, deleted;
 } co_queue_reply;
 
-typedef struct co_queue_board {     /* the start of the file */
-    uint32_t round;                 /* the futex word; changes when a leader resigns */
-    uint32_t lease_holder;          /* the last leader, */
-    int64_t lease_ns;               /* which expects to lead again before this monotonic time */
-    uint32_t crowded_until, unused; /* a round, written by members that find no slot */
+typedef struct co_queue_board { /* the start of the file; all versions have the fields through `replies` */
+    uint32_t round;             /* the futex word; changes when a leader resigns */
+    uint32_t lease_holder;      /* the last leader, */
+    int64_t lease_ns;           /* which expects to lead again before this monotonic time */
     uint64_t tokens[CO_QUEUE_SLOTS];
     co_queue_reply replies[CO_QUEUE_SLOTS];
+    uint32_t crowded_until; /* a round, written by members that find no slot */
 } co_queue_board;
 
 typedef struct co_queue {
@@ -82,7 +82,7 @@ typedef struct co_queue {
     co_queue_board board;  /* as last read */
 } co_queue;
 
-/* Does anybody lead or wait in it? Between two rounds, nothing else shows its members. False on any failure. */
+/* Does any handle lead, wait or keep a slot in it? Between two rounds, nothing else shows its members. False on any failure. */
 bool co_queue_is_occupied(pf_volume *volume, uint64_t incarnation);
 /* Creates the file if necessary. */
 sluice_status co_queue_open(pf_volume *volume, uint64_t incarnation, co_queue *queue, sluice_error *err);

@@ -63,21 +63,34 @@ void pf_file_memory_close(pf_file_memory *memory)
     memory->mapping = NULL;
 }
 
+/* A write fault reserves space for a whole page or folio, so no hole may remain, even after `end`. */
+static void allocate(pf_file_memory *memory, uint64_t end)
+{
+    uint64_t length = 0;
+    if (pf_posix_length(memory->file, &length, NULL) != SLUICE_OK)
+        return;
+    if (length < end)
+        length = end;
+    if (length > MAPPED_BYTES)
+        length = MAPPED_BYTES;
+    if (fallocate(pf_posix_file_of(memory->file)->fd, memory->allocation, 0, (off_t)length) == 0)
+        memory->allocated = length;
+}
+
 /* The address of these bytes, or NULL if they must be reached by a system call. */
 static uint8_t *locate(pf_file_memory *memory, uint64_t offset, size_t length)
 {
-    const uint64_t block = offset / PF_MEMORY_BLOCK;
-    PF_ALWAYS(block < PF_MEMORY_BLOCKS && length <= PF_MEMORY_BLOCK - offset % PF_MEMORY_BLOCK);
+    const uint64_t block_end = (offset / PF_MEMORY_BLOCK + 1) * PF_MEMORY_BLOCK;
+    PF_ALWAYS(block_end <= MAPPED_BYTES && length <= block_end - offset);
     if (memory->allocation < 0)
         return NULL;
     if (pf_deadline_passed(memory->period_end)) {
-        memset(memory->is_allocated, 0, sizeof memory->is_allocated);
+        memory->allocated = 0;
         memory->period_end = pf_deadline_in_ms(PERIOD_MS);
     }
-    if (!memory->is_allocated[block])
-        memory->is_allocated[block] = fallocate(pf_posix_file_of(memory->file)->fd, memory->allocation,
-                                                (off_t)(block * PF_MEMORY_BLOCK), (off_t)PF_MEMORY_BLOCK) == 0;
-    return memory->is_allocated[block] ? memory->mapping + offset : NULL;
+    if (memory->allocated < block_end)
+        allocate(memory, block_end);
+    return memory->allocated >= block_end ? memory->mapping + offset : NULL;
 }
 
 static void copy_in_order(void *to, const void *from, size_t length)

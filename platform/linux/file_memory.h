@@ -2,11 +2,11 @@
  * The start of a file as shared memory with futexes, for processes that share nothing else.
  *
  * Reads and writes mean the same as pf_read and pf_write, and are ordered like those. They go through a mapping wherever that cannot
- * raise a signal for a full disk: in blocks that are allocated, on a filesystem that overwrites in place. Elsewhere, and on
+ * raise a signal for a full disk: the file is allocated without holes, on a filesystem that overwrites in place. Elsewhere, and on
  * simulated volumes and Windows, they are system calls. Both kinds of access can be mixed.
  *
- * A block is allocated again before its first use in each period of 100 ms. So only truncating a file that is in active use can
- * raise SIGBUS. Deleting or replacing it is harmless.
+ * The file is allocated again before its first use in each period of 100 ms. So SIGBUS needs a failing disk, or the truncation of a
+ * file that is in active use. Deleting or replacing it is harmless.
  */
 #ifndef PLATFORM_LINUX_FILE_MEMORY_H
 #define PLATFORM_LINUX_FILE_MEMORY_H
@@ -18,10 +18,10 @@
 #define PF_MEMORY_BLOCKS 129u /* that are mapped */
 
 typedef struct pf_file_memory {
-    pf_file *file;    /* borrowed */
-    uint8_t *mapping; /* NULL on a simulated volume */
-    int allocation;   /* the mode of fallocate; -1: only the kernel may use the mapping */
-    bool is_allocated[PF_MEMORY_BLOCKS];
+    pf_file *file;      /* borrowed */
+    uint8_t *mapping;   /* NULL on a simulated volume */
+    int allocation;     /* the mode of fallocate; -1: only the kernel may use the mapping */
+    uint64_t allocated; /* bytes, in this period */
     pf_deadline period_end;
 } pf_file_memory;
 

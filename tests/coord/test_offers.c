@@ -2,6 +2,7 @@
 #include "adapters/mutate/mutate.h"
 #include "adapters/registry.h"
 #include "coord/queue/combine.h"
+#include "platform/failpoint.h"
 #include "tests/support/folder.h"
 #include "tests/support/test.h"
 #include "toy.h"
@@ -108,19 +109,64 @@ static void only_a_leader_with_its_context_takes_a_delegated_offer(void **state)
 }
 
 #if SLUICE_FAILPOINTS
+static void post_after_pin(void *context, pf_failpoint point)
+{
+    scene *s = context;
+    if (point == PF_FP_PREPARE_AFTER_PIN && !s->member.token)
+        post(s, co_combine_context(s->volume), true);
+}
+
 static void a_delegated_offer_waits_for_a_base_with_all_earlier_commits(void **state)
 {
     scene *s = *state;
     assert_int_equal(lead(s, s->path), 1);
-    post(s, co_combine_context(s->volume), true);
+    pf_failpoints_watch(post_after_pin, s);
     assert_int_equal(setenv("SLUICE_TEST_LATE_GENERATION", "2", 1), 0);
     const uint32_t commits = lead(s, s->path);
+    pf_failpoints_watch(NULL, NULL);
     assert_int_equal(unsetenv("SLUICE_TEST_LATE_GENERATION"), 0);
     assert_int_equal(commits, 1);
     assert_null(read_reply(s));
     assert_int_equal(lead(s, s->path), 2);
 }
 #endif
+
+static void a_delegated_offer_from_long_ago_is_declined(void **state)
+{
+    scene *s = *state;
+    sluice_error err = {0};
+    st_graph *graph = NULL;
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new(), .own_epoch = true};
+    ASSERT_OK(co_graph_open(s->path, PF_WRITE, &ad_registry, &graph, &err));
+    while (s->next_key <= CO_HORIZON / 4) {
+        char text[128];
+        const int length = snprintf(text, sizeof text, INSERT, s->next_key++);
+        ASSERT_OK(co_mutate_text(graph, &(co_mutate_options){0}, &executor, text, (size_t)length,
+                                 &(co_mutate_result){0}, &err));
+    }
+    st_graph_close(graph);
+    post(s, co_combine_context(s->volume), true);
+    assert_int_equal(lead(s, s->path), 1);
+    assert_non_null(read_reply(s));
+}
+
+/* Locks stand for idle handles that have kept the lower half of the slots, and for a crowd in the others. */
+static void no_member_waits_for_a_slot_that_an_idle_handle_has_kept(void **state)
+{
+    scene *s = *state;
+    sluice_error err = {0};
+    pf_file *others = NULL;
+    ASSERT_OK(pf_open(s->volume, "branches/1/queue", PF_WRITE, &others, &err));
+    ASSERT_OK(pf_lock(others, 1, CO_QUEUE_SLOTS, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err));
+    s->member.id = 0; /* which chooses its line */
+    post(s, 0, false);
+    assert_int_equal(s->member.token, 0);
+    ASSERT_OK(pf_unlock(others, 1, CO_QUEUE_SLOTS, &err));
+    ASSERT_OK(pf_lock(others, 1, CO_QUEUE_SLOTS / 2, PF_LOCK_EXCLUSIVE, PF_AT_ONCE, &err));
+    post(s, 0, false);
+    assert_int_equal(lead(s, s->path), 2);
+    ASSERT_OK(pf_close(others, &err));
+}
 
 static void copy_with_cp(char *from, char *to)
 {
@@ -192,6 +238,8 @@ int main(void)
 #if SLUICE_FAILPOINTS
         IN_SCENE(a_delegated_offer_waits_for_a_base_with_all_earlier_commits),
 #endif
+        IN_SCENE(a_delegated_offer_from_long_ago_is_declined),
+        IN_SCENE(no_member_waits_for_a_slot_that_an_idle_handle_has_kept),
         IN_SCENE(a_copy_of_the_graph_commits_no_pending_offer),
         IN_SCENE(a_restored_queue_repeats_no_commit),
         IN_SCENE(a_queue_that_was_emptied_while_idle_raises_no_signal),
