@@ -12,6 +12,7 @@
 #include "platform/files/terminal_text.h"
 #include "platform/files/user_file.h"
 
+#include "platform/buffer.h"
 #include "platform/check.h"
 #include "platform/clock.h"
 #include "platform/files/path.h"
@@ -50,9 +51,8 @@ struct pf_output {
     uint8_t character[4]; /* for a terminal: the bytes of one that is not complete yet */
     size_t character_length;
     uint64_t bytes;
-    size_t used;
     char *name;
-    uint8_t buffer[OUTPUT_BUFFER];
+    pf_buffer buffer; /* grows up to OUTPUT_BUFFER, so a short result needs only a small allocation */
 };
 
 static struct {
@@ -119,6 +119,7 @@ static void output_free(pf_output *output)
 {
     free(output->temporary);
     free(output->name);
+    pf_buffer_free(&output->buffer);
     free(output);
 }
 
@@ -260,7 +261,7 @@ sluice_status pf_output_open(const char *path, pf_output_mode mode, pf_output **
     output->mode = 0666;
     output->failed = 0;
     output->bytes = 0;
-    output->used = 0;
+    output->buffer = (pf_buffer){0};
     output->name = strdup(output->standard ? "standard output" : path);
     if (output->name == NULL) {
         free(output);
@@ -289,10 +290,7 @@ sluice_status pf_output_open_sink(pf_sink_fn *put, void *context, pf_output **re
 
     if (output == NULL)
         return pf_fail_memory(err);
-    memset(output, 0, offsetof(pf_output, buffer));
-    output->fd = -1;
-    output->sink = put;
-    output->context = context;
+    *output = (pf_output){.fd = -1, .sink = put, .context = context};
     output->name = strdup("the result");
     if (output->name == NULL) {
         free(output);
@@ -325,10 +323,10 @@ static sluice_status write_through(pf_output *output, const uint8_t *bytes, size
 
 sluice_status pf_output_flush(pf_output *output, sluice_error *err)
 {
-    size_t used = output->used;
+    size_t used = output->buffer.length;
 
-    output->used = 0;
-    return write_through(output, output->buffer, used, err);
+    output->buffer.length = 0;
+    return write_through(output, output->buffer.data, used, err);
 }
 
 void pf_output_limit_lines(pf_output *output, pf_line_limit *limit)
@@ -349,13 +347,12 @@ static size_t take_lines(pf_line_limit *limit, const char *bytes, size_t length)
 
 static sluice_status write_buffered(pf_output *output, const void *bytes, size_t length, sluice_error *err)
 {
-    if (length > OUTPUT_BUFFER - output->used)
+    if (length > OUTPUT_BUFFER - output->buffer.length)
         PF_TRY(pf_output_flush(output, err));
-    if (length >= OUTPUT_BUFFER)
-        return write_through(output, bytes, length, err);
-    memcpy(output->buffer + output->used, bytes, length);
-    output->used += length;
-    return SLUICE_OK;
+    if (length < OUTPUT_BUFFER && pf_buffer_append(&output->buffer, bytes, length, NULL) == SLUICE_OK)
+        return SLUICE_OK;
+    PF_TRY(pf_output_flush(output, err)); /* a lack of memory must not lose the result of a commit */
+    return write_through(output, bytes, length, err);
 }
 
 /* Writes output->character, or its escape. Bytes that are no UTF-8 become the replacement character. */
@@ -544,7 +541,7 @@ done:
 
 sluice_status pf_output_skip(pf_output *output, uint64_t length, sluice_error *err)
 {
-    PF_ASSERT(pf_output_is_shareable(output) && output->used == 0);
+    PF_ASSERT(pf_output_is_shareable(output) && output->buffer.length == 0);
     output->bytes += length;
     if (lseek(output->fd, (off_t)output->bytes, SEEK_SET) < 0)
         output->failed = errno;
