@@ -17,11 +17,18 @@ const char *op_name(const op_def *op, char name[OP_NAME_BYTES])
     return name;
 }
 
+/* A host finds the operation of every request by this, so most names are ruled out before they are formatted. */
+static bool has_name(const op_def *op, const char *name)
+{
+    if (op->name[0] != name[0])
+        return false;
+    return strcmp(op_name(op, (char[OP_NAME_BYTES]){0}), name) == 0;
+}
+
 const op_def *op_find(const char *name)
 {
-    char full[OP_NAME_BYTES];
     const op_def *const *op = op_all;
-    while (*op && strcmp(op_name(*op, full), name) != 0)
+    while (*op && !has_name(*op, name))
         op++;
     return *op;
 }

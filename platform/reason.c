@@ -43,8 +43,10 @@ pf_reason pf_reason_named(const char *name)
 const char *pf_detail(const sluice_error *error, const char *name, size_t *ret_length)
 {
     char member[64];
+    if (!error || !error->details[0])
+        return NULL;
     (void)snprintf(member, sizeof member, "\"%s\":", name);
-    const char *at = error ? strstr(error->details, member) : NULL;
+    const char *at = strstr(error->details, member);
     if (!at)
         return NULL;
     at += strlen(member);

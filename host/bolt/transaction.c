@@ -7,8 +7,8 @@
 #include "host/bolt/operator.h"
 #include "ops/cypher/statement.h"
 #include "platform/array.h"
+#include "platform/text.h"
 #include "query/value/parameters.h"
-#include <stdio.h>
 
 #define MESSAGE_MAX    ((size_t)1 << 20) /* more fits no request */
 #define RECORD         0x71
@@ -296,11 +296,12 @@ static void put_counters(st_json *json, const st_node *counters)
 {
     for (const st_node *counter = counters; counter; counter = counter->next) {
         char name[64];
-        (void)snprintf(name, sizeof name, "%s", counter->name ? counter->name : "");
+        if (counter->kind != ST_NODE_NUMBER || strcmp(counter->text, "0") == 0)
+            continue;
+        pf_text_copy(name, sizeof name, counter->name ? counter->name : "");
         for (char *separator; (separator = strchr(name, '_'));)
             *separator = '-';
-        if (counter->kind == ST_NODE_NUMBER && strcmp(counter->text, "0") != 0)
-            op_put_json(json, name, counter->text);
+        op_put_json(json, name, counter->text);
     }
 }
 

@@ -28,11 +28,32 @@ static void put_output(st_json *json, const char *name, const uint8_t *bytes, si
     }
 }
 
-/* In whole milliseconds. */
-static double seconds_of(int64_t nanoseconds)
+/* Writes a duration as seconds with up to three decimals. Every reply has two, and printing them as doubles would take
+ * longer than the rest of the reply. */
+static void put_seconds(st_json *json, const char *name, int64_t nanoseconds)
 {
-    int64_t milliseconds = nanoseconds / 1000000;
-    return (double)milliseconds / 1000;
+    char text[24];
+    char *first = text + sizeof text, *end = first;
+    uint64_t milliseconds = nanoseconds > 0 ? (uint64_t)nanoseconds / 1000000 : 0;
+    for (unsigned place = 0; place <= 3 || milliseconds > 0; place++, milliseconds /= 10) {
+        if (place == 3)
+            *--first = '.';
+        *--first = (char)('0' + milliseconds % 10);
+    }
+    while (end[-1] == '0')
+        end--;
+    if (end[-1] == '.')
+        end--;
+    st_json_name(json, name);
+    st_json_raw(json, first, (size_t)(end - first));
+}
+
+static void put_fingerprint(st_json *json, uint64_t fingerprint)
+{
+    char digits[17] = "";
+    for (unsigned i = 16; i-- > 0; fingerprint >>= 4)
+        digits[i] = "0123456789abcdef"[fingerprint & 15];
+    op_put_text(json, "fingerprint", digits);
 }
 
 void host_rpc_put_job(st_json *json, const host_job *job)
@@ -55,11 +76,8 @@ void host_rpc_put_job(st_json *json, const host_job *job)
         op_put_bool(json, "repeated", true);
     st_json_name(json, "command");
     st_json_text(json, job->command->name);
-    if (job->statement.fingerprint) {
-        char digits[17];
-        (void)snprintf(digits, sizeof digits, "%016llx", (unsigned long long)job->statement.fingerprint);
-        op_put_text(json, "fingerprint", digits);
-    }
+    if (job->statement.fingerprint)
+        put_fingerprint(json, job->statement.fingerprint);
     st_json_name(json, "state");
     st_json_text(json, host_state_name(job));
     if (job->code != SLUICE_OK) {
@@ -80,10 +98,8 @@ void host_rpc_put_job(st_json *json, const host_job *job)
     st_json_unsigned(json, job->workers);
     st_json_name(json, "maintenance");
     st_json_bool(json, job->low);
-    st_json_name(json, "waited_seconds");
-    st_json_double(json, seconds_of(began - job->submitted_ns));
-    st_json_name(json, "seconds");
-    st_json_double(json, seconds_of(job->started_ns ? ended - began : 0));
+    put_seconds(json, "waited_seconds", began - job->submitted_ns);
+    put_seconds(json, "seconds", job->started_ns ? ended - began : 0);
 }
 
 /* The result of a read is its output, so a part of it is an error. A write keeps its exit status. */
