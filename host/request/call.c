@@ -18,7 +18,8 @@
 
 #define ANSWER_MAX  (UINT32_C(64) << 20) /* bytes of one line of the supervisor */
 #define STEP        65536u
-#define LOOK_MS     1000 /* between looks at whether the reader of a quiet feed has left */
+#define FIRST_STEP  8192u /* of a reply: most are short, and the allocator has blocks of this size at hand */
+#define LOOK_MS     1000  /* between looks at whether the reader of a quiet feed has left */
 #define TAG_SOCKET  1u
 #define TAG_CONFIRM 2u
 #define TAG_LENDER  3u
@@ -163,9 +164,10 @@ sluice_status co_call_receive(co_call *call, sluice_error *err)
     }
     if (call->in.length > ANSWER_MAX)
         return pf_fail(err, SLUICE_IO, "the supervisor's reply is not terminated");
-    PF_TRY(pf_buffer_reserve(&call->in, STEP, err));
+    const size_t step = call->in.length == 0 ? FIRST_STEP : STEP;
+    PF_TRY(pf_buffer_reserve(&call->in, step, err));
     PF_TRY(
-        pf_socket_receive(call->fd, call->in.data + call->in.length, STEP, NULL, 0, &count, &lost, &got, &again, err));
+        pf_socket_receive(call->fd, call->in.data + call->in.length, step, NULL, 0, &count, &lost, &got, &again, err));
     if (got == 0)
         return pf_fail(err, SLUICE_IO, "the supervisor closed the connection");
     call->in.length += got;

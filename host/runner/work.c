@@ -26,6 +26,7 @@
 #include "platform/s3/credential_agent.h"
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
+#include "platform/text.h"
 #include "shm/gate_table.h"
 #include "store/bucket/sharing.h"
 #include "store/graph/calls.h"
@@ -41,7 +42,8 @@
 #define PURGE_AFTER_MS 20
 #define LONG_JOB_NS    500000 /* a shorter job frees little, and the wait for a purge would add a system call to it */
 #define TRIM_EVERY_MS  1000
-#define KEPT_PART      8u /* of a job's memory, for the open transactions of others */
+#define FIRST_READ     4096u /* bytes of an order and its request */
+#define KEPT_PART      8u    /* of a job's memory, for the open transactions of others */
 
 typedef struct work_state {
     const host_place *place;
@@ -73,24 +75,24 @@ static pf_access access_of(const work_state *worker)
     return worker->place->graph->config.read_only ? PF_READ : PF_WRITE;
 }
 
-/* Reads exactly so many bytes; false at the end of the channel. */
-static bool receive(work_state *worker, void *bytes, size_t length)
+/* Reads at least `least` bytes and at most `room`. Returns their number, which is less at the end of the channel. */
+static size_t receive(work_state *worker, void *bytes, size_t least, size_t room)
 {
     size_t have = 0;
-    while (have < length) {
+    while (have < least) {
         size_t got = 0;
         uint32_t count = 0;
         bool again = false, lost = false;
-        if (pf_socket_receive(worker->place->channel, (char *)bytes + have, length - have,
+        if (pf_socket_receive(worker->place->channel, (char *)bytes + have, room - have,
                               worker->descriptors + worker->descriptor_count,
                               PF_SOCKET_DESCRIPTORS_MAX - worker->descriptor_count, &count, &lost, &got, &again,
                               NULL) != SLUICE_OK ||
             got == 0)
-            return false;
+            break;
         worker->descriptor_count += count;
         have += got;
     }
-    return true;
+    return have;
 }
 
 /* An item that is overwritten meanwhile costs a replay at worst, or leaves a copy to time out. */
@@ -108,6 +110,26 @@ static void trim_kept(work_state *worker, const pf_id *spared, uint64_t bytes)
     op_kept_trim(&worker->kept, spared, bytes);
 }
 
+/* The supervisor sends no order before it has the answer to the previous one. So one read may take a short order together
+ * with its request, and cannot take a part of the next. */
+static bool receive_order(work_state *worker)
+{
+    host_order *order = &worker->order;
+    char first[FIRST_READ];
+    const size_t got = receive(worker, first, sizeof *order, sizeof first);
+    if (got < sizeof *order)
+        return false;
+    memcpy(order, first, sizeof *order);
+    const size_t length = order->length + order->companions + order->branches, have = got - sizeof *order;
+    PF_ALWAYS(order->length <= HOST_LINE_MAX && have <= length);
+    if (!(worker->line = malloc(length + 1)))
+        return false;
+    memcpy(worker->line, first + sizeof *order, have);
+    const size_t missing = length - have;
+    return receive(worker, worker->line + have, missing, missing) == missing &&
+           worker->descriptor_count == order->descriptors;
+}
+
 static bool next_order(work_state *worker)
 {
     const int channel[2] = {worker->place->channel, -1};
@@ -116,15 +138,9 @@ static bool next_order(work_state *worker)
         pf_heap_purge();
     while (worker->kept.count > 0 && pf_await_input(channel, -1, TRIM_EVERY_MS, ready) && !ready[0])
         trim_kept(worker, NULL, UINT64_MAX);
-    if (!receive(worker, &worker->order, sizeof worker->order))
-        return false;
-    PF_ALWAYS(worker->order.length <= HOST_LINE_MAX);
-    size_t length = worker->order.length + worker->order.companions + worker->order.branches;
-    worker->line = malloc(length + 1);
     worker->replies.length = 0;
-    return worker->line && receive(worker, worker->line, length) &&
-           pf_buffer_append(&worker->replies, &worker->answer, sizeof worker->answer, NULL) == SLUICE_OK &&
-           worker->descriptor_count == worker->order.descriptors;
+    return receive_order(worker) &&
+           pf_buffer_append(&worker->replies, &worker->answer, sizeof worker->answer, NULL) == SLUICE_OK;
 }
 
 static void drop_order(work_state *worker)
@@ -219,7 +235,7 @@ static void note_failure(work_state *worker, const sluice_error *error)
 {
     worker->answer.code = (uint32_t)error->code;
     worker->answer.of_store = pf_is_store_failure(error);
-    (void)snprintf(worker->answer.message, sizeof worker->answer.message, "%s", error->message);
+    pf_text_copy(worker->answer.message, sizeof worker->answer.message, error->message);
 }
 
 /* A short result travels with the answer, so the supervisor and the client each wake up once. */

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define READ_STEP   65536u
 #define ACCEPT_STEP 64u
 #define SECOND_NS   INT64_C(1000000000)
 #define BURST_NS    SECOND_NS /* what a silent client may send at once: the allowance of a second */
@@ -270,9 +269,9 @@ static void drop_refused_line(host_server *host, host_client *client, bool has_l
 static void read_some(host_server *host, host_client *client)
 {
     const uint32_t held = client->descriptor_count;
-    const bool is_large = client->in.length + client->out.length > READ_STEP;
+    const bool is_large = client->in.length + client->out.length > HOST_READ_STEP;
     bool again = false;
-    const sluice_status status = host_client_receive(client, READ_STEP, &again);
+    const sluice_status status = host_client_receive(client, &again);
     if (status == SLUICE_OK || status == SLUICE_RESOURCE_LIMIT)
         drop_refused_line(host, client, status == SLUICE_RESOURCE_LIMIT);
     else
@@ -324,7 +323,7 @@ void host_clients_end_input(host_server *host)
         if (client->parked_ns)
             take_lines(host, client);
         for (size_t at = 0; at <= HOST_LINE_MAX && !client->closed && !client->broken && !client->pending;
-             at += READ_STEP)
+             at += HOST_READ_STEP)
             read_some(host, client);
         host_client_touch(host, client);
     }
@@ -348,7 +347,7 @@ static void send_some(host_server *host, host_client *client)
     if (client->sent == client->out.length) {
         client->out.length = client->sent = 0;
         client->stalled_since_ns = 0;
-        if (client->out.capacity > READ_STEP / 16)
+        if (client->out.capacity > HOST_READ_STEP / 16)
             pf_buffer_free(&client->out);
     } else if (client->sent >= client->out.length - client->sent) { /* a slow reader never empties the buffer */
         client->out.length -= client->sent;

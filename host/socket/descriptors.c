@@ -37,22 +37,22 @@ static void lose_order(host_client *client)
     host_client_close_descriptors(client, client->descriptor_count);
 }
 
-sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again)
+sluice_status host_client_receive(host_client *client, bool *ret_again)
 {
+    static uint8_t peeked[HOST_READ_STEP]; /* so that a short request needs only a small allocation */
     size_t waiting = 0, got = 0;
     uint32_t count = 0;
     bool lost = false;
 
-    PF_TRY(pf_buffer_reserve(&client->in, most, NULL));
-    uint8_t *bytes = client->in.data + client->in.length;
-    const bool brings_descriptors = pf_socket_peek(client->fd, bytes, most, &waiting);
-    const uint8_t *line_end = brings_descriptors || client->descriptor_count > 0 ? memchr(bytes, '\n', waiting) : NULL;
-    size_t wanted = line_end ? (size_t)(line_end - bytes) + 1 : waiting;
+    const bool brings_descriptors = pf_socket_peek(client->fd, peeked, sizeof peeked, &waiting);
+    const uint8_t *line_end = brings_descriptors || client->descriptor_count > 0 ? memchr(peeked, '\n', waiting) : NULL;
+    size_t wanted = line_end ? (size_t)(line_end - peeked) + 1 : waiting;
     if (wanted == 0) /* finds the end of input or an error; one byte cannot pass the end of a line */
         wanted = 1;
-    PF_TRY(pf_socket_receive(client->fd, bytes, wanted, client->descriptors + client->descriptor_count,
-                             PF_SOCKET_DESCRIPTORS_MAX - client->descriptor_count, &count, &lost, &got, ret_again,
-                             NULL));
+    PF_TRY(pf_buffer_reserve(&client->in, wanted, NULL));
+    PF_TRY(pf_socket_receive(
+        client->fd, client->in.data + client->in.length, wanted, client->descriptors + client->descriptor_count,
+        PF_SOCKET_DESCRIPTORS_MAX - client->descriptor_count, &count, &lost, &got, ret_again, NULL));
     client->descriptor_count += count;
     client->in.length += got;
     client->closed |= got == 0 && !*ret_again;

@@ -6,6 +6,8 @@
 
 #include "host/base/host.h"
 
+#define HOST_READ_STEP 65536u /* the most bytes that one read takes from a client */
+
 /* ---- client.c ---- */
 
 sluice_status host_clients_accept(host_server *host, sluice_error *err);
@@ -25,9 +27,9 @@ void host_clients_go_on(host_server *host);
 
 /* Closes the `count` oldest, or all if the client has fewer. */
 void host_client_close_descriptors(host_client *client, uint32_t count);
-/* Appends up to `most` bytes to client->in, and sets `closed` at the end of input. RESOURCE_LIMIT if the current line
+/* Appends up to HOST_READ_STEP bytes to client->in, and sets `closed` at the end of input. RESOURCE_LIMIT if the current line
  * has brought too many descriptors. After any other failure the client is unusable. */
-sluice_status host_client_receive(host_client *client, size_t most, bool *ret_again);
+sluice_status host_client_receive(host_client *client, bool *ret_again);
 
 /* ---- grant.c ---- */
 
