@@ -188,8 +188,11 @@ static uint32_t count_idle(const host_server *host, const host_runner **ret_olde
 static void trim_idle(host_server *host)
 {
     const host_runner *oldest;
-    uint32_t half = host_open_limit(host) / 2;
-    if (count_idle(host, &oldest) > (half > host->config.workers ? half : host->config.workers))
+    const uint32_t half = host_open_limit(host) / 2, most = half > host->config.workers ? half : host->config.workers;
+    uint32_t runners = 0; /* this follows every job, and a pass over all slots would fill the processor's cache */
+    for (const host_graph *graph = host->active; graph; graph = graph->active_next)
+        runners += graph->runners;
+    if (runners > most && count_idle(host, &oldest) > most)
         host_runner_dismiss(host, &host->runners[host_runner_number(host, oldest)]);
 }
 

@@ -54,7 +54,8 @@ static bool has_many_rows(const st_node *params)
             return true;
     }
     const char *parameters = op_member_text(op_member(params, "request"), "params");
-    return parameters && has_long_list(parameters);
+    const size_t shortest = 2 * BATCH_ROWS; /* a digit and a comma for each */
+    return parameters && strnlen(parameters, shortest) == shortest && has_long_list(parameters);
 }
 
 /* The supervisor parses no statement. The tokens beside a name show whether it is a label, a key or a parameter. */
@@ -78,7 +79,7 @@ static bool merges_or_deletes(const char *text)
 /* See transaction.c. A wrong answer costs only time. */
 static bool is_batch(const host_job *job, const st_node *params, const char *text)
 {
-    return job->step.kind == HOST_FIRST_STEP && !job->reads && merges_or_deletes(text) && has_many_rows(params);
+    return job->step.kind == HOST_FIRST_STEP && !job->reads && has_many_rows(params) && merges_or_deletes(text);
 }
 
 /* The runner reports a malformed record. */
@@ -122,9 +123,9 @@ static void mask(host_statement *statement, const char *text)
 /* A write with LOAD CSV takes as long as its files need, like a load. Other users could escape the limit by that. */
 static bool is_operators_load(const host_job *job, const st_node *request)
 {
-    const bool is_operator = job->user == pf_user() || job->user == 0;
-    return is_operator && job->command == &op_query_write_def && job->lane == HOST_POOL &&
-           op_member_text(request, "import_dir");
+    const bool loads =
+        job->command == &op_query_write_def && job->lane == HOST_POOL && op_member_text(request, "import_dir");
+    return loads && (job->user == pf_user() || job->user == 0);
 }
 
 void host_job_describe(host_job *job, const st_node *params)

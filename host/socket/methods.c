@@ -209,6 +209,7 @@ static host_lane lane_of(const op_def *op, const st_node *params)
 static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc_order *order, host_job **ret_job,
                               sluice_error *err)
 {
+    static pf_id_pool ids; /* no child of the supervisor makes jobs */
     host_job *job = calloc(1, sizeof *job);
     if (!job)
         return pf_fail_memory(err);
@@ -220,8 +221,8 @@ static sluice_status make_job(const rpc_request *request, host_graph *graph, rpc
     memcpy(job->line, request->line, request->length);
     job->line[request->length] = '\0';
     job->length = request->length;
-    job->id = pf_id_new();
-    job->operation = order->has_operation ? order->operation : pf_id_new_operation();
+    job->id = pf_id_from_pool(&ids);
+    job->operation = order->has_operation ? order->operation : pf_id_tag_generated(pf_id_from_pool(&ids));
     job->operation_given = order->has_operation;
     job->wants_attempt_outcome = host_wants_attempt_outcome(request->params);
     job->command = order->command;
