@@ -423,6 +423,9 @@ sluice_status st_append_masked(st_column_builder *builder, const st_column *from
 
 sluice_status st_append_from(st_column_builder *builder, const st_column *from, uint64_t row, sluice_error *err)
 {
+    PF_ASSERT(row < from->length);
+    if (from->type == builder->type && from->type != ST_STRUCT && !st_column_is_null(from, row))
+        return st_append_datum(builder, st_column_datum(from, row), err);
     return st_append_slice(builder, from, row, 1, err);
 }
 

@@ -1,8 +1,11 @@
 /* Row blocks (store/fragment/row_block.h). */
 #include "store/fragment/row_block.h"
+#include "platform/array.h"
 #include "platform/bytes.h"
+#include "store/arrow/bits.h"
 #include "store/arrow/ipc.h"
 #include "store/format/binary.h"
+#include "store/fragment/fragment_format.h"
 #include <stdlib.h>
 
 #define HEAD        5u /* the tag, and the length of the schema with them */
@@ -40,6 +43,16 @@ static void write_spec(st_binary_writer *out, const st_column_spec *spec)
         write_spec(out, &spec->children[i]);
 }
 
+static void write_head(st_binary_writer *out, const st_column_spec *specs, uint32_t count)
+{
+    st_write_bytes(out, (const uint8_t[HEAD]){ST_ROW_BLOCK_TAG}, HEAD);
+    st_write_number(out, count);
+    for (uint32_t i = 0; i < count; i++)
+        write_spec(out, &specs[i]);
+    if (!out->failed)
+        pf_put_u32(out->buffer->data + 1, (uint32_t)out->buffer->length);
+}
+
 static void write_column(st_binary_writer *out, const st_column *column, uint64_t rows)
 {
     static const uint8_t zeros[ALIGNMENT];
@@ -57,26 +70,37 @@ static void write_column(st_binary_writer *out, const st_column *column, uint64_
         write_column(out, &column->children[i], rows);
 }
 
+/* Completes a block after its head, and moves it into `info`. */
+static sluice_status finish_block(st_binary_writer *out, const st_column *columns, uint32_t count,
+                                  st_fragment_info *info, sluice_error *err)
+{
+    for (uint32_t i = 0; i < count; i++)
+        write_column(out, &columns[i], info->rows);
+    info->attached = true;
+    info->bytes = out->buffer->length;
+    info->content = out->buffer->data;
+    if (out->failed)
+        st_fragment_drop_content(info);
+    return st_write_end(out, err);
+}
+
 sluice_status st_row_block_encode(const st_column_spec *specs, const st_column *columns, uint32_t count,
                                   st_fragment_info *info, sluice_error *err)
 {
-    pf_buffer bytes = {0};
-    st_binary_writer out = {.buffer = &bytes};
+    st_binary_writer out = {.buffer = &(pf_buffer){0}};
     (void)st_write_room(&out, USUAL_BYTES);
-    st_write_bytes(&out, (const uint8_t[HEAD]){ST_ROW_BLOCK_TAG}, HEAD);
-    st_write_number(&out, count);
-    for (uint32_t i = 0; i < count; i++)
-        write_spec(&out, &specs[i]);
-    if (!out.failed)
-        pf_put_u32(bytes.data + 1, (uint32_t)bytes.length);
-    for (uint32_t i = 0; i < count; i++)
-        write_column(&out, &columns[i], info->rows);
-    info->attached = true;
-    info->bytes = bytes.length;
-    info->content = bytes.data;
-    if (out.failed)
-        st_fragment_drop_content(info);
-    return st_write_end(&out, err);
+    write_head(&out, specs, count);
+    return finish_block(&out, columns, count, info, err);
+}
+
+sluice_status st_block_encode(const st_block_schema *schema, const st_column *columns, st_fragment_info *info,
+                              sluice_error *err)
+{
+    const pf_buffer *head = &schema->heads[info->explicit_ids];
+    st_binary_writer out = {.buffer = &(pf_buffer){0}};
+    (void)st_write_room(&out, USUAL_BYTES);
+    st_write_bytes(&out, head->data, head->length);
+    return finish_block(&out, columns, schema->count + 2 * info->explicit_ids, info, err);
 }
 
 /* ---- reading ---- */
@@ -168,4 +192,100 @@ sluice_status st_row_block_layout(const uint8_t *bytes, size_t length, const st_
     if (!st_read_is_complete(&in))
         return pf_fail(err, SLUICE_CORRUPT, "its buffers are malformed");
     return st_ipc_check_batch(ret_batch, length, specs, count, err);
+}
+
+/* ---- views ---- */
+
+sluice_status st_block_schema_make(const st_column_spec *specs, uint32_t count, st_block_schema *ret_schema,
+                                   sluice_error *err)
+{
+    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
+    *ret_schema = (st_block_schema){.count = count, .view_count = count + 2};
+    PF_TRY(PF_NEW(ret_schema->specs, (size_t)count + 2, err));
+    for (uint32_t i = 0; i < count; i++) {
+        ret_schema->specs[i] = specs[i];
+        ret_schema->view_count += specs[i].child_count;
+    }
+    ret_schema->specs[count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
+    ret_schema->specs[count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
+    for (uint32_t has_ids = 0; has_ids < 2; has_ids++) {
+        st_binary_writer out = {.buffer = &ret_schema->heads[has_ids]};
+        write_head(&out, ret_schema->specs, count + 2 * has_ids);
+        PF_TRY(st_write_end(&out, err));
+    }
+    return SLUICE_OK;
+}
+
+void st_block_schema_free(st_block_schema *schema)
+{
+    free(schema->specs);
+    pf_buffer_free(&schema->heads[0]);
+    pf_buffer_free(&schema->heads[1]);
+    *schema = (st_block_schema){0};
+}
+
+bool st_block_has_schema(const st_block_schema *schema, const st_fragment_info *info)
+{
+    const pf_buffer *head = &schema->heads[info->explicit_ids];
+    return info->attached && info->content && info->bytes >= head->length &&
+           memcmp(info->content, head->data, head->length) == 0;
+}
+
+static bool are_offsets_valid(const int32_t *offsets, uint64_t rows, uint64_t data_length)
+{
+    bool falls = offsets[0] < 0;
+    for (uint64_t i = 0; i < rows; i++)
+        falls |= offsets[i + 1] < offsets[i];
+    return !falls && (uint64_t)offsets[rows] <= data_length;
+}
+
+/* Reads one column without its members. */
+static bool view_column(st_binary_reader *in, const st_fragment_info *info, const st_column_spec *spec,
+                        st_column *ret_column)
+{
+    const uint64_t rows = info->rows, nulls = st_read_number(in, spec->nullable ? rows : 0);
+    const uint64_t data_length = st_read_number(in, ST_COLUMN_BYTES_MAX);
+    const void *buffers[3] = {0};
+    uint64_t lengths[3];
+    const uint32_t count = buffer_lengths(spec->type, rows, nulls, data_length, lengths);
+    for (uint32_t i = 0; i < count; i++) {
+        if (lengths[i] == 0)
+            continue;
+        (void)st_read_span(in, padding((size_t)(in->at - info->content)));
+        buffers[i] = st_read_span(in, lengths[i]);
+    }
+    if (in->failed || (nulls > 0 && rows - st_bits_count(buffers[0], 0, rows) != nulls))
+        return false;
+    *ret_column = (st_column){.type = spec->type, .length = rows, .nulls = nulls, .validity = buffers[0]};
+    if (count < 3) {
+        ret_column->values = buffers[1];
+        return true;
+    }
+    ret_column->offsets = buffers[1];
+    ret_column->data = data_length > 0 ? buffers[2] : info->content; /* empty texts have an address too */
+    return are_offsets_valid(ret_column->offsets, rows, data_length);
+}
+
+bool st_block_view(const st_block_schema *schema, const st_fragment_info *info, st_column *ret_columns)
+{
+    const size_t head = schema->heads[info->explicit_ids].length;
+    const uint32_t count = schema->count + 2 * info->explicit_ids;
+    st_column *members = ret_columns + schema->count + 2;
+    PF_ASSERT(st_block_has_schema(schema, info) && (uintptr_t)info->content % ALIGNMENT == 0);
+    st_binary_reader in = {.at = info->content + head, .left = (size_t)info->bytes - head};
+    if (info->rows == 0 || info->rows > ST_COLUMN_ROWS_MAX)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        const st_column_spec *spec = &schema->specs[i];
+        if (!view_column(&in, info, spec, &ret_columns[i]))
+            return false;
+        if (spec->child_count == 0)
+            continue;
+        ret_columns[i].children = members;
+        ret_columns[i].child_count = spec->child_count;
+        for (uint32_t k = 0; k < spec->child_count; k++)
+            if (!view_column(&in, info, &spec->children[k], members++))
+                return false;
+    }
+    return st_read_is_complete(&in);
 }

@@ -1,6 +1,8 @@
 /*
  * The index of attached fragments (attached_index.h): linear probing, at most half full. Fragments are put in in their
  * order, also when the table grows, so those of one hash are met in that order.
+ *
+ * Indexing keeps nothing else of a fragment. A row block is hashed in place, and opened only when a probe finds it.
  */
 #include "store/read/attached_index.h"
 #include "platform/check.h"
@@ -35,27 +37,33 @@ void st_attached_indexes_free(st_table_reader *reader)
     }
 }
 
+/* A fragment gets one slot for a hash, however many of its rows have that. */
 static void put(st_attached_index *index, uint64_t hash, uint32_t fragment)
 {
+    const slot own = {.tag = (uint32_t)(hash >> 32), .behind = fragment + 1};
     uint32_t at = (uint32_t)hash & (index->slot_count - 1);
-    while (index->slots[at].behind != 0)
-        at = (at + 1) & (index->slot_count - 1);
-    index->slots[at] = (slot){.tag = (uint32_t)(hash >> 32), .behind = fragment + 1};
+    for (; index->slots[at].behind != 0; at = (at + 1) & (index->slot_count - 1))
+        if (index->slots[at].behind == own.behind && index->slots[at].tag == own.tag)
+            return;
+    index->slots[at] = own;
 }
 
 static sluice_status add_fragment(st_attached_index *index, st_table_reader *reader, uint32_t fragment,
                                   sluice_error *err)
 {
     const st_edit_add *add = &reader->list.fragments[fragment];
-    const st_run_entry *entries = NULL;
+    const st_run_ref run = {.use = index->use, .unique = index->unique};
+    st_run_entry *entries = NULL;
     uint64_t count = 0;
 
     if (!add->fragment.attached)
         return pf_buffer_append(&index->staged, &fragment, sizeof fragment, err);
-    PF_TRY(st_table_reader_entries(reader, fragment, index->use, index->unique, &entries, &count, err));
-    for (uint64_t i = 0; i < count; i++)
-        if (i == 0 || entries[i].hash != entries[i - 1].hash)
-            put(index, entries[i].hash, fragment);
+    reader->probed |= 1u << index->use;
+    const sluice_status status = st_reader_hash_rows(reader, fragment, &run, &entries, &count, err);
+    for (uint64_t i = 0; i < count && status == SLUICE_OK; i++)
+        put(index, entries[i].hash, fragment);
+    free(entries);
+    PF_TRY(status);
     index->rows += add->fragment.rows;
     return SLUICE_OK;
 }

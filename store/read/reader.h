@@ -57,11 +57,12 @@ struct st_table_reader {
     /* For keeping it: of the first `counted` fragments, the size of the attached ones and the end of the others. */
     uint32_t counted, staged_end;
     uint64_t attached_bytes;
-    unsigned probed;              /* for which uses it was asked: 1 << st_run_use */
-    st_opened *opened;            /* per fragment of the list */
-    st_attached_index *attached;  /* one for each use that was probed */
-    st_column_builder **initials; /* per property, once a fragment lacked it */
-    uint32_t initial_count;       /* `type` may be gone when the reader is freed */
+    unsigned probed;               /* for which uses it was asked: 1 << st_run_use */
+    st_opened *opened;             /* per fragment of the list */
+    st_attached_index *attached;   /* one for each use that was probed */
+    struct st_block_views *blocks; /* once an attached fragment was hashed */
+    st_column_builder **initials;  /* per property, once a fragment lacked it */
+    uint32_t initial_count;        /* `type` may be gone when the reader is freed */
     /* Fragments that were opened beyond the budget for mappings. The least recently used makes room for the next. */
     uint32_t transient[ST_READER_KEPT + 1], transient_count;
     uint64_t clock;

@@ -12,6 +12,7 @@
 #include "store/fragment/adjacency.h"
 #include "store/fragment/attached.h"
 #include "store/fragment/compression.h"
+#include "store/fragment/row_block.h"
 #include "store/read/attached_index.h"
 #include "store/read/cell.h"
 #include "store/read/key_tiers.h"
@@ -90,6 +91,56 @@ sluice_status st_run_key(st_table_reader *reader, st_fragment *fragment, uint32_
                                ret_key, err);
 }
 
+/* ---- row blocks ---- */
+
+/* A kept reader serves only schemas with the same definition of its type, so these stay valid as long as it does. */
+typedef struct st_block_views {
+    st_column_spec *layout;
+    uint32_t layout_count;
+    st_block_schema schema;
+    st_column *columns; /* of the block that was viewed last */
+} st_block_views;
+
+static void free_block_views(st_block_views *blocks)
+{
+    if (!blocks)
+        return;
+    st_block_schema_free(&blocks->schema);
+    st_type_columns_free(blocks->layout, blocks->layout_count);
+    free(blocks->columns);
+    free(blocks);
+}
+
+static sluice_status make_block_views(st_table_reader *reader, sluice_error *err)
+{
+    st_block_views *blocks = NULL;
+    sluice_status status;
+    PF_TRY(PF_NEW(blocks, 1, err));
+    PF_GOTO(status, failed, st_type_columns(reader->schema, reader->type, &blocks->layout, &blocks->layout_count, err));
+    PF_GOTO(status, failed, st_block_schema_make(blocks->layout, blocks->layout_count, &blocks->schema, err));
+    PF_GOTO(status, failed, PF_NEW(blocks->columns, blocks->schema.view_count, err));
+    reader->blocks = blocks;
+    return SLUICE_OK;
+failed:
+    free_block_views(blocks);
+    return status;
+}
+
+/* Sets the layout's columns in fragment i, until the next call, or NULL if that fragment has to be opened. */
+static sluice_status view_block(st_table_reader *reader, uint32_t i, const st_column **ret_columns, sluice_error *err)
+{
+    const st_fragment_info *info = &reader->list.fragments[i].fragment;
+    *ret_columns = NULL;
+    if (!info->attached)
+        return SLUICE_OK;
+    if (!reader->blocks)
+        PF_TRY(make_block_views(reader, err));
+    const st_block_views *blocks = reader->blocks;
+    if (st_block_has_schema(&blocks->schema, info) && st_block_view(&blocks->schema, info, blocks->columns))
+        *ret_columns = blocks->columns;
+    return SLUICE_OK;
+}
+
 /* ---- the reader ---- */
 
 void st_table_reader_free_initials(st_table_reader *reader)
@@ -120,6 +171,7 @@ void st_table_reader_free(st_table_reader *reader)
     st_merged_keys_free(reader);
     free(reader->opened);
     st_attached_indexes_free(reader);
+    free_block_views(reader->blocks);
     st_key_tiers_close(reader->tiers);
     st_table_reader_free_initials(reader);
     st_table_list_free(&reader->list);
@@ -419,16 +471,35 @@ static sluice_status hash_batch(st_table_reader *reader, st_fragment *fragment, 
     return SLUICE_OK;
 }
 
+static sluice_status hash_block(const st_table_reader *reader, const st_column *block, uint64_t rows,
+                                const st_run_ref *run, st_run_entry **ret_entries, uint64_t *ret_count,
+                                sluice_error *err)
+{
+    uint32_t columns[ST_RUN_COLUMNS_MAX], width = st_run_columns(reader->type, run->use, run->unique, columns);
+    const st_column *key[ST_RUN_COLUMNS_MAX];
+    for (uint32_t k = 0; k < width; k++)
+        key[k] = &block[columns[k]];
+    PF_TRY(PF_RESIZE(*ret_entries, rows + 1, err));
+    for (uint64_t row = 0; row < rows; row++)
+        if (run->use != ST_RUN_UNIQUE || !st_key_has_null(key, width, row))
+            (*ret_entries)[(*ret_count)++] = (st_run_entry){.hash = st_key_hash_row(key, width, row), .position = row};
+    return SLUICE_OK;
+}
+
 /* A packed file is opened again, since callers may hold columns of the reader's instance, which could then not be dropped. */
 sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
                                   st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
 {
     const st_fragment_info *info = &reader->list.fragments[i].fragment;
+    const st_column *block = NULL;
     st_fragment *fragment = NULL, *own = NULL;
     sluice_status status = SLUICE_OK;
     uint64_t first = 0;
     *ret_entries = NULL;
     *ret_count = 0;
+    PF_TRY(view_block(reader, i, &block, err));
+    if (block)
+        return hash_block(reader, block, info->rows, run, ret_entries, ret_count, err);
     PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
     PF_TRY(PF_RESIZE(*ret_entries, info->rows + 1, err));
     if (st_fragment_recorded_form(fragment)->is_packed && !st_fragment_is_partial(fragment)) {

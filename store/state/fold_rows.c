@@ -51,8 +51,9 @@
 
 typedef struct source { /* a fragment with live rows */
     st_item *item;
-    st_fragment *fragment;
-    int *columns; /* of the fragment, by column of the layout */
+    st_column *views;      /* of a row block that is read in place (row_block.h), by column of the layout */
+    st_fragment *fragment; /* of any other source */
+    int *columns;          /* of that fragment, by column of the layout */
     int id_column, commit_column;
     uint64_t slice_rows; /* that are copied at once: fewer if they are wide */
     uint64_t position;   /* of the next live row */
@@ -102,6 +103,7 @@ struct st_row_mover {
     bool packs, is_rationed;
     st_column_spec *layout;
     uint32_t layout_count;
+    st_block_schema blocks; /* of the layout */
     uint64_t batch_bytes;
     uint32_t group_count, group, step; /* the last two come next */
     bool repeats;                      /* the step has more to do */
@@ -158,6 +160,7 @@ static void close_source(source *from)
 {
     st_fragment_close(from->fragment);
     free(from->columns);
+    free(from->views);
     *from = (source){0};
 }
 
@@ -201,12 +204,31 @@ static sluice_status collect_sources(st_row_mover *mover, sluice_error *err)
     return PF_NEW(mover->out.heap, mover->out.sources.count + 1, err);
 }
 
-static sluice_status open_source(st_row_mover *mover, sluice_error *err)
+/* Sets `views` if the source can be read in place. All its rows are then one batch. */
+static sluice_status view_block(const st_row_mover *mover, source *from, sluice_error *err)
+{
+    const st_fragment_info *info = &from->item->add.fragment;
+    if (!st_block_has_schema(&mover->blocks, info))
+        return SLUICE_OK;
+    PF_TRY(PF_RESIZE(from->views, mover->blocks.view_count, err));
+    if (!st_block_view(&mover->blocks, info, from->views)) {
+        free(from->views);
+        from->views = NULL;
+        return SLUICE_OK;
+    }
+    from->slice_rows = SLICE_ROWS;
+    from->end = info->rows;
+    if (info->explicit_ids) {
+        from->ids = from->views[mover->layout_count].values;
+        from->commits = from->views[mover->layout_count + 1].values;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status open_fragment(st_row_mover *mover, source *from, sluice_error *err)
 {
     group_writer *out = &mover->out;
-    source *from = &out->sources.items[out->opened++];
     const st_fragment_info *info = &from->item->add.fragment;
-    mover->repeats = out->opened < out->sources.count;
     PF_TRY(st_fragment_open_like(mover->volume, mover->list->table, info, out->like[info->explicit_ids], ST_FETCH_WHOLE,
                                  &from->fragment, err));
     out->like[info->explicit_ids] = from->fragment;
@@ -222,6 +244,17 @@ static sluice_status open_source(st_row_mover *mover, sluice_error *err)
         from->id_column = st_fragment_find_name(from->fragment, ST_FRAGMENT_ROW_ID);
         from->commit_column = st_fragment_find_name(from->fragment, ST_FRAGMENT_COMMIT);
     }
+    return SLUICE_OK;
+}
+
+static sluice_status open_source(st_row_mover *mover, sluice_error *err)
+{
+    group_writer *out = &mover->out;
+    source *from = &out->sources.items[out->opened++];
+    mover->repeats = out->opened < out->sources.count;
+    PF_TRY(view_block(mover, from, err));
+    if (!from->views)
+        PF_TRY(open_fragment(mover, from, err));
     PF_TRY(skip_dead_rows(mover, from, err));
     PF_ALWAYS(from->item);
     out->heap[out->heap_count++] = (next_row){id_at(from, from->position), from};
@@ -242,7 +275,6 @@ static bool is_narrow(const group_writer *out, uint32_t column)
 
 static sluice_status start_columns(st_row_mover *mover, sluice_error *err)
 {
-    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
     group_writer *out = &mover->out;
     const uint32_t count = mover->layout_count;
     heap_build(out->heap, out->heap_count);
@@ -252,15 +284,12 @@ static sluice_status start_columns(st_row_mover *mover, sluice_error *err)
     PF_TRY(PF_NEW(out->specs, (size_t)count + 2, err));
     PF_TRY(PF_NEW(out->builders, (size_t)count + 2, err));
     PF_TRY(PF_NEW(out->views, (size_t)count + 2, err));
-    for (uint32_t i = 0; i < count; i++) {
-        out->specs[i] = mover->layout[i];
+    for (uint32_t i = 0; i < count + 2; i++) {
+        out->specs[i] = mover->blocks.specs[i];
         if (mover->type->edge && i < 2 && is_narrow(out, i))
             out->specs[i].type = ST_INT32;
-    }
-    out->specs[count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
-    out->specs[count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
-    for (uint32_t i = 0; i < count + 2; i++)
         PF_TRY(st_column_builder_new(&out->specs[i], &out->builders[i], err));
+    }
     return SLUICE_OK;
 }
 
@@ -467,6 +496,10 @@ static sluice_status append_values(st_row_mover *mover, const source *from, uint
     st_column_builder *builder = mover->out.builders[column];
     const uint64_t row = from->position - from->first;
     st_column values;
+    if (from->views && rows == 1)
+        return st_append_from(builder, &from->views[column], row, err);
+    if (from->views)
+        return st_append_slice(builder, &from->views[column], row, rows, err);
     if (from->columns[column] < 0)
         return st_layout_append_absent(mover->type, column, rows, builder, err);
     PF_TRY(st_fragment_column(from->fragment, from->batch, (uint32_t)from->columns[column], &values, err));
@@ -702,6 +735,7 @@ void st_row_mover_free(st_row_mover *mover)
     if (!mover)
         return;
     close_group(mover);
+    st_block_schema_free(&mover->blocks);
     st_type_columns_free(mover->layout, mover->layout_count);
     free(mover);
 }
@@ -736,7 +770,9 @@ sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_
                             .batch_bytes = pf_memory_part(BATCH_SHARE, ST_ATTACHED_EDIT_MAX, BATCH_BYTES),
                             .group_count = groups.count,
                             .group = 1};
-    const sluice_status status = st_type_columns(schema, type, &mover->layout, &mover->layout_count, err);
+    sluice_status status = st_type_columns(schema, type, &mover->layout, &mover->layout_count, err);
+    if (status == SLUICE_OK)
+        status = st_block_schema_make(mover->layout, mover->layout_count, &mover->blocks, err);
     if (status == SLUICE_OK)
         *ret_mover = mover;
     else

@@ -3,6 +3,7 @@
  * st_list_free: an edit may have been applied in part.
  */
 #include "store/state/list.h"
+#include "platform/array.h"
 #include "platform/check.h"
 #include "store/state/damage.h"
 #include "store/state/list_edit.h"
@@ -246,7 +247,12 @@ sluice_status st_list_append_item(st_list *list, st_item *item, sluice_error *er
         status = st_list_node_load(list, last, err);
     if (!room) {
         st_list_node leaf = {.loaded = true, .changed = true};
-        status = st_list_push_child(root, &leaf, err);
+        if (last) { /* edits that have filled one page mostly fill the next, whose large items then need not move */
+            leaf.capacity = ST_LIST_ITEMS_MAX;
+            status = PF_RESIZE(leaf.items, leaf.capacity, err);
+        }
+        if (status == SLUICE_OK)
+            status = st_list_push_child(root, &leaf, err);
         last = &root->children[root->count - 1];
     }
     if (status != SLUICE_OK) {

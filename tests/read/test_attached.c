@@ -3,6 +3,8 @@
  * place of the history; moved into staged fragments by folds, whose number stays logarithmic.
  */
 #include "rows_fixture.h"
+#include "store/fragment/row_block.h"
+#include "store/read/reader.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -323,6 +325,115 @@ static void rows_that_all_died_leave_nothing(void **state)
     assert_whole(fixture);
 }
 
+/* ---- row blocks ---- */
+
+static void insert_block(graph_fixture *fixture, int64_t first, uint64_t count)
+{
+    sluice_error err = {0};
+    st_edit_add add = rows_persons(fixture, first, count, count, false);
+    st_fragment *arrow = NULL;
+    st_column columns[3];
+    ASSERT_OK(st_fragment_open(NULL, PERSON, &add.fragment, &arrow, &err));
+    assert_int_equal(st_fragment_columns(arrow), 3);
+    for (uint32_t i = 0; i < 3; i++)
+        ASSERT_OK(st_fragment_column(arrow, 0, i, &columns[i], &err));
+    st_fragment_drop_content(&add.fragment);
+    ASSERT_OK(st_row_block_encode(st_fragment_spec(arrow, 0), columns, 3, &add.fragment, &err));
+    st_fragment_close(arrow);
+    (void)rows_publish(fixture, PERSON, &add);
+}
+
+static uint32_t count_open_fragments(st_snapshot *snapshot)
+{
+    sluice_error err = {0};
+    st_table_reader *reader = NULL;
+    uint32_t count = 0;
+    ASSERT_OK(st_table_reader_get(snapshot, PERSON, &reader, &err));
+    for (uint32_t i = 0; i < reader->list.count; i++)
+        count += reader->opened[i].fragment != NULL;
+    return count;
+}
+
+static void probes_of_integer_keys_open_no_row_block(void **state)
+{
+    graph_fixture *fixture = *state;
+    for (int64_t id = 1; id <= 40; id++) {
+        insert_block(fixture, id, 1);
+        st_snapshot *snapshot = rows_open(fixture->graph, NULL);
+        assert_true(rows_has_person(snapshot, 1) && rows_has_person(snapshot, id));
+        assert_false(rows_has_person(snapshot, id + 1));
+        assert_int_equal(count_open_fragments(snapshot), 0);
+        st_snapshot_close(snapshot);
+    }
+}
+
+#define MODEL_ROWS 1024u
+
+typedef struct model { /* person i + 1 has the row id ST_ROW_BLOCK + i */
+    bool lives[MODEL_ROWS];
+    uint32_t count;
+} model;
+
+static void assert_model(st_snapshot *snapshot, const model *expected)
+{
+    static char text[MODEL_ROWS * 32];
+    size_t length = 0;
+    text[0] = '\0';
+    for (uint32_t i = 0; i < expected->count + 9; i++) {
+        char name[16] = "null";
+        assert_int_equal(rows_has_person(snapshot, i + 1), expected->lives[i]);
+        if ((i + 1) % 5 != 0)
+            (void)snprintf(name, sizeof name, "\"p%u\"", i + 1);
+        if (expected->lives[i])
+            length +=
+                (size_t)snprintf(text + length, sizeof text - length, "%u:[%u,%s,%u]\n", i, i + 1, name, (i + 1) % 100);
+    }
+    char *rows = rows_scan(snapshot, "Person", NULL, 0);
+    assert_string_equal(rows, text);
+    free(rows);
+}
+
+/* Row blocks, Arrow fragments, deletions and folds in a random order, while an older snapshot stays open. */
+static void both_forms_agree_with_a_model(void **state)
+{
+    graph_fixture *fixture = *state;
+    uint64_t seed = 23;
+    model now = {0}, then = {0};
+    st_snapshot *older = rows_open(fixture->graph, NULL);
+    uint32_t attached = 0;
+    for (unsigned step = 1; step <= 4 * (ST_FOLD_AT + 8); step++) {
+        const uint64_t kind = fixture_below(&seed, 6), victim = fixture_below(&seed, now.count + 1);
+        uint64_t added = 1 + fixture_below(&seed, 5);
+        if (step % (ST_FOLD_AT + 8) == 0) {
+            fold(fixture, now.count + 1, true);
+            added = 1;
+        } else if (kind < 2 && now.lives[victim]) {
+            (void)rows_delete(fixture, PERSON, &(uint64_t){ST_ROW_BLOCK + victim}, 1);
+            now.lives[victim] = false;
+            added = 0;
+        } else if (kind == 2) {
+            insert(fixture, now.count + 1, added);
+        } else {
+            insert_block(fixture, now.count + 1, added);
+        }
+        while (added-- > 0)
+            now.lives[now.count++] = true;
+        st_snapshot *snapshot = rows_open(fixture->graph, NULL);
+        assert_model(snapshot, &now);
+        assert_model(older, &then);
+        if (fixture_below(&seed, 10) == 0) {
+            st_snapshot_close(older);
+            older = snapshot;
+            then = now;
+        } else {
+            st_snapshot_close(snapshot);
+        }
+    }
+    st_snapshot_close(older);
+    assert_true(fragments(fixture, &attached) > 1 && attached == 1);
+    assert_whole(fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -333,6 +444,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_fold_that_merges_is_applied_behind_others_commits, make, unmake),
         cmocka_unit_test_setup_teardown(a_fold_that_merged_is_void_when_fragments_were_taken_out, make, unmake),
         cmocka_unit_test_setup_teardown(rows_that_all_died_leave_nothing, make, unmake),
+        cmocka_unit_test_setup_teardown(probes_of_integer_keys_open_no_row_block, make, unmake),
+        cmocka_unit_test_setup_teardown(both_forms_agree_with_a_model, make, unmake),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
