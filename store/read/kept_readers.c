@@ -48,10 +48,9 @@ typedef struct kept_reader {
     st_table_reader *reader; /* its schema is nobody's any more */
     uint64_t incarnation;
     pf_sha256 definition; /* see kept_table */
-    st_list_ref *pages;
-    uint32_t page_count;
-    st_edit_place *edits;
-    uint32_t edit_count;
+    PF_ARRAY(st_list_ref) pages;
+    PF_ARRAY(st_edit_place) edits;
+    bool is_stale;   /* extending its list has failed; what it has opened may still be of use */
     uint32_t passed; /* by later readers of its table */
     budget takes;
     struct kept_reader *older, *newer; /* among all */
@@ -71,12 +70,23 @@ typedef struct kept_readers {
     pf_number_map positions;
     budget taken; /* by all */
     pf_cache columns;
+    kept_reader *unused; /* or NULL: it is kept for its memory, since each commit takes and keeps a reader twice */
+    PF_ARRAY(st_edit_place) places; /* scratch */
 } kept_readers;
 
 static kept_table *slot_of(kept_readers *all, uint64_t table)
 {
     const size_t at = all ? pf_number_map_find(&all->positions, table) : PF_NO_POSITION;
     return at == PF_NO_POSITION ? NULL : &all->tables.items[at];
+}
+
+static void free_kept(kept_reader *kept)
+{
+    if (!kept)
+        return;
+    free(kept->pages.items);
+    free(kept->edits.items);
+    free(kept);
 }
 
 static void forget(kept_readers *all, kept_reader *kept)
@@ -88,13 +98,12 @@ static void forget(kept_readers *all, kept_reader *kept)
     *(kept->older ? &kept->older->newer : &all->oldest) = kept->newer;
     *(kept->newer ? &kept->newer->older : &all->newest) = kept->older;
     st_table_reader_free(kept->reader);
-    free(kept->pages);
-    free(kept->edits);
     all->taken.fragments -= kept->takes.fragments;
     all->taken.entries -= kept->takes.entries;
     all->taken.attached -= kept->takes.attached;
     all->taken.mapped -= kept->takes.mapped;
-    free(kept);
+    free_kept(all->unused);
+    all->unused = kept;
 }
 
 static void release_readers(void *data)
@@ -103,6 +112,8 @@ static void release_readers(void *data)
     while (all->newest)
         forget(all, all->newest);
     pf_cache_unregister(&all->columns);
+    free_kept(all->unused);
+    free(all->places.items);
     PF_ARRAY_FREE(&all->tables);
     pf_number_map_free(&all->positions);
     free(all);
@@ -236,6 +247,27 @@ static uint64_t strip(st_table_reader *reader, uint64_t most)
     return mapped;
 }
 
+/* `now`, with the entry's pages and edits. NULL without memory. */
+static kept_reader *new_kept(kept_readers *all, const kept_reader *now, const st_table_entry *entry)
+{
+    kept_reader *kept = all->unused ? all->unused : calloc(1, sizeof *kept);
+    if (!kept)
+        return NULL;
+    all->unused = kept;
+    kept->pages.count = kept->edits.count = 0;
+    if (PF_ARRAY_EXTEND(&kept->pages, entry->pages, entry->page_count, NULL) != SLUICE_OK ||
+        PF_ARRAY_EXTEND(&kept->edits, entry->edits, entry->edit_count, NULL) != SLUICE_OK)
+        return NULL;
+    all->unused = NULL;
+    *kept = (kept_reader){.table = now->table,
+                          .incarnation = now->incarnation,
+                          .definition = now->definition,
+                          .takes = now->takes,
+                          .pages = kept->pages,
+                          .edits = kept->edits};
+    return kept;
+}
+
 void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
 {
     const st_view *view = snapshot->view;
@@ -248,37 +280,24 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
                    pf_number_map_add(&all->positions, now.table, all->tables.count - 1, NULL) == SLUICE_OK));
     if (has_slot)
         now.definition = *definition_of(all, view, now.table);
-    if (has_slot && make_room(all, reader, &now)) {
-        now.pages = malloc(((size_t)entry->page_count + 1) * sizeof(*now.pages));
-        now.edits = malloc(((size_t)entry->edit_count + 1) * sizeof(*now.edits));
-    }
-    kept_reader *kept = now.pages && now.edits ? malloc(sizeof *kept) : NULL;
+    kept_reader *kept = has_slot && make_room(all, reader, &now) ? new_kept(all, &now, entry) : NULL;
     if (!kept) {
-        free(now.pages);
-        free(now.edits);
         st_table_reader_free(reader);
         return;
     }
-    if (entry->page_count > 0)
-        memcpy(now.pages, entry->pages, entry->page_count * sizeof(*now.pages));
-    if (entry->edit_count > 0)
-        memcpy(now.edits, entry->edits, entry->edit_count * sizeof(*now.edits));
-    now.page_count = entry->page_count;
-    now.edit_count = entry->edit_count;
-    now.reader = reader;
+    kept->reader = reader;
     for (kept_reader *idle = all->oldest; idle && st_unpacked_is_over_budget(); idle = idle->newer)
         trim_unpacked(idle->reader, false);
     trim_unpacked(reader, false);
     pf_cache_register(&all->columns, st_graph_budget(snapshot->graph, PF_FOR_COLUMNS), evict_columns, all);
-    now.takes.mapped = strip(reader, MAPPED_MAX - all->taken.mapped);
-    all->taken.fragments += now.takes.fragments;
-    all->taken.entries += now.takes.entries;
-    all->taken.attached += now.takes.attached;
-    all->taken.mapped += now.takes.mapped;
-    kept_reader **slot = &slot_of(all, now.table)->newest;
-    now.spare = *slot;
-    now.older = all->newest;
-    *kept = now;
+    kept->takes.mapped = strip(reader, MAPPED_MAX - all->taken.mapped);
+    all->taken.fragments += kept->takes.fragments;
+    all->taken.entries += kept->takes.entries;
+    all->taken.attached += kept->takes.attached;
+    all->taken.mapped += kept->takes.mapped;
+    kept_reader **slot = &slot_of(all, kept->table)->newest;
+    kept->spare = *slot;
+    kept->older = all->newest;
     *(all->newest ? &all->newest->newer : &all->oldest) = kept;
     *slot = all->newest = kept;
 }
@@ -287,7 +306,8 @@ void st_reader_keep(st_snapshot *snapshot, st_table_reader *reader)
 
 static bool same_pages(const kept_reader *kept, const st_table_entry *entry)
 {
-    return kept->page_count == entry->page_count && st_list_refs_equal(kept->pages, entry->pages, kept->page_count);
+    return kept->pages.count == entry->page_count &&
+           st_list_refs_equal(kept->pages.items, entry->pages, entry->page_count);
 }
 
 typedef struct extension {
@@ -321,21 +341,19 @@ static sluice_status find_living(void *context, uint64_t row, bool *ret_found, u
 
 /* Brings the kept reader's list up to the entry. False: it cannot be, and may have been changed. What fails here fails
  * again, with its error, when the list is read anew. */
-static bool extend(st_graph *graph, kept_reader *kept, const st_table_entry *entry)
+static bool extend(st_graph *graph, kept_readers *all, kept_reader *kept, const st_table_entry *entry)
 {
     extension at = {kept->reader, kept->reader->list.count};
-    if (!same_pages(kept, entry) ||
-        !st_places_start_with(entry->edits, entry->edit_count, kept->edits, kept->edit_count))
+    const uint32_t known = (uint32_t)kept->edits.count;
+    if (!same_pages(kept, entry) || !st_places_start_with(entry->edits, entry->edit_count, kept->edits.items, known))
         return false;
-    if (entry->edit_count == 0)
+    all->places.count = 0;
+    if (PF_ARRAY_EXTEND(&all->places, entry->edits, entry->edit_count, NULL) != SLUICE_OK)
+        return false;
+    const uint32_t count = st_places_drop(all->places.items, entry->edit_count, kept->edits.items, known);
+    if (count == 0)
         return true;
-    st_edit_place *rest = malloc(entry->edit_count * sizeof *rest);
-    if (!rest)
-        return false;
-    memcpy(rest, entry->edits, entry->edit_count * sizeof *rest);
-    uint32_t count = st_places_drop(rest, entry->edit_count, kept->edits, kept->edit_count);
-    bool extended = st_table_extend(graph, entry->id, rest, count, find_living, &at, &at.reader->list);
-    free(rest);
+    bool extended = st_table_extend(graph, entry->id, all->places.items, count, find_living, &at, &at.reader->list);
     if (extended && cover(&at, NULL) == SLUICE_OK)
         return true;
     st_table_list_cut(&at.reader->list, at.covered); /* nothing is opened in the others */
@@ -351,8 +369,8 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
     if (!entry || !kept || kept->incarnation != view->incarnation ||
         !pf_sha256_equal(&kept->definition, definition_of(all, view, table)))
         return NULL;
-    if (!extend(snapshot->graph, kept, entry)) {
-        kept->edit_count = UINT32_MAX; /* it leads nothing any more; what it has opened may still be of use */
+    if (kept->is_stale || !extend(snapshot->graph, all, kept, entry)) {
+        kept->is_stale = true;
         return NULL;
     }
     st_table_reader *reader = kept->reader;
@@ -363,6 +381,13 @@ st_table_reader *st_reader_kept(st_snapshot *snapshot, uint64_t table, const st_
     return reader;
 }
 
+/* Views share the list of edits of a table that has not changed between them (page.h). */
+static bool shares_edits(const st_view *older, const st_view *newer, uint64_t table)
+{
+    const st_table_entry *before = st_view_table(older, table), *after = st_view_table(newer, table);
+    return before && after && before->edits == after->edits;
+}
+
 void st_snapshot_advance_readers(st_snapshot *snapshot, st_view *head)
 {
     st_snapshot next = {.graph = snapshot->graph, .view = head};
@@ -371,6 +396,8 @@ void st_snapshot_advance_readers(st_snapshot *snapshot, st_view *head)
         uint64_t table = last->table;
         st_table_reader *reader = NULL;
         st_reader_keep(snapshot, last);
+        if (shares_edits(snapshot->view, head, table))
+            continue;
         /* Whatever fails here fails again, with its error, at the next probe. */
         if (find(all_of(&next), table) && st_table_reader_get(&next, table, &reader, NULL) == SLUICE_OK &&
             st_attached_indexes_follow(reader, NULL) != SLUICE_OK)
