@@ -146,8 +146,7 @@ static const st_field span_fields[] = {
 /* ---- writing ---- */
 
 /* A span of edits: the same place in generations that follow each other, or in commits of one generation that do. */
-typedef enum span_kind { SPAN_GENERATIONS, SPAN_COMMITS, SPAN_KINDS } span_kind;
-static const char *const span_names[SPAN_KINDS] = {"gens", "commits"};
+typedef enum span_kind { SPAN_GENERATIONS, SPAN_COMMITS } span_kind;
 
 static st_edit_place span_member(st_edit_place first, span_kind kind, uint32_t i)
 {
@@ -158,7 +157,40 @@ static st_edit_place span_member(st_edit_place first, span_kind kind, uint32_t i
     return first;
 }
 
-/* Says how far the span reaches that begins with the first of these, unless that stands alone; how many it has. */
+/* Every small commit writes a page. The field tables and the general writer would take a tenth of its instructions before
+ * the flush, so an entry is written from literal pieces. Decoding encodes again and compares, which keeps the two in step. */
+static inline void put_bytes(st_json *json, const char *bytes, size_t length)
+{
+    pf_buffer *buffer = json->buffer;
+    if (length > buffer->capacity - buffer->length && json->status == SLUICE_OK)
+        json->status = pf_buffer_reserve(buffer, length, NULL);
+    if (json->status != SLUICE_OK)
+        return;
+    memcpy(buffer->data + buffer->length, bytes, length);
+    buffer->length += length;
+}
+
+#define PUT(json, literal) put_bytes(json, literal, sizeof(literal) - 1)
+
+static void put_decimal(st_json *json, uint64_t number)
+{
+    char digits[20], *first = digits + sizeof digits;
+    do {
+        *--first = (char)('0' + number % 10);
+        number /= 10;
+    } while (number > 0);
+    put_bytes(json, first, (size_t)(digits + sizeof digits - first));
+}
+
+#define PUT_NUMBER(json, literal, number) (PUT(json, literal), put_decimal(json, number))
+
+static void put_text(st_json *json, const char *text)
+{
+    json->comma = false;
+    st_json_text(json, text);
+}
+
+/* Writes the length of the span that begins with the first of these places, unless it is 1. Returns that length. */
 static uint32_t write_span(st_json *json, const st_edit_place *places, uint32_t count)
 {
     span_kind kind = count > 1 && places[1].generation == places[0].generation ? SPAN_COMMITS : SPAN_GENERATIONS;
@@ -169,56 +201,80 @@ static uint32_t write_span(st_json *json, const st_edit_place *places, uint32_t 
         if (!st_edit_places_equal(&next, &places[length], 1))
             break;
     }
-    if (length > 1)
-        st_put_number(json, span_names[kind], length);
+    if (length > 1 && kind == SPAN_COMMITS)
+        PUT_NUMBER(json, ",\"commits\":", length);
+    else if (length > 1)
+        PUT_NUMBER(json, ",\"gens\":", length);
     return length;
 }
 
 static void write_list(st_json *json, const st_list_ref *refs, uint32_t count)
 {
-    st_put_name(json, "list");
-    st_json_array(json);
-    for (uint32_t i = 0; i < count; i++)
-        st_fields_write(json, st_list_ref_fields, &refs[i]);
-    st_json_array_end(json);
+    for (uint32_t i = 0; i < count; i++) {
+        const st_list_ref *ref = &refs[i];
+        char digest[PF_SHA256_TEXT];
+        pf_sha256_text(&ref->digest, digest);
+        if (i > 0)
+            PUT(json, ",");
+        PUT(json, "{\"file\":");
+        put_text(json, ref->file);
+        PUT(json, ",\"digest\":\"");
+        put_bytes(json, digest, PF_SHA256_TEXT - 1);
+        PUT_NUMBER(json, "\",\"level\":", ref->level);
+        PUT_NUMBER(json, ",\"fragments\":\"", ref->fragments);
+        PUT_NUMBER(json, "\",\"low\":\"", ref->low);
+        PUT_NUMBER(json, "\",\"high\":\"", ref->high);
+        PUT(json, "\"}");
+    }
 }
 
-/* Returns the page version that it needs. Every small commit writes a page, and the tables would add 2% to its
- * instructions, so an entry is written by hand. */
-static char write_entry(st_json *json, const st_table_entry *entry)
+/* Returns the page version that the edits need. */
+static char write_edits(st_json *json, const st_table_entry *entry)
 {
     uint32_t items = 0;
     bool ranges = false;
 
-    st_json_object(json);
-    st_put_u64(json, "id", entry->id);
-    st_put_text(json, "name", entry->name);
-    st_put_text(json, "kind", kinds[entry->edge]);
-    st_put_text(json, "state", states[entry->live]);
-    write_list(json, entry->pages, entry->page_count);
-    st_put_name(json, "edits");
-    st_json_array(json);
     for (uint32_t i = 0; i < entry->edit_count; items++) {
-        st_json_object(json);
-        st_put_u64(json, "inc", entry->edits[i].incarnation);
-        st_put_u64(json, "gen", entry->edits[i].generation);
-        if (entry->edits[i].generations > 0) {
-            st_put_number(json, "range", entry->edits[i].generations);
-            st_put_u64(json, "edits", entry->edits[i].edits);
-            st_put_u64(json, "bytes", entry->edits[i++].bytes);
+        const st_edit_place *place = &entry->edits[i];
+        if (i > 0)
+            PUT(json, ",");
+        PUT_NUMBER(json, "{\"inc\":\"", place->incarnation);
+        PUT_NUMBER(json, "\",\"gen\":\"", place->generation);
+        if (place->generations > 0) {
+            PUT_NUMBER(json, "\",\"range\":", place->generations);
+            PUT_NUMBER(json, ",\"edits\":\"", place->edits);
+            PUT_NUMBER(json, "\",\"bytes\":\"", place->bytes);
+            PUT(json, "\"");
             ranges = true;
+            i++;
         } else {
-            st_put_number(json, "index", entry->edits[i].index);
-            st_put_number(json, "at", entry->edits[i].at);
-            i += entry->spans ? write_span(json, entry->edits + i, entry->edit_count - i) : 1;
+            PUT_NUMBER(json, "\",\"index\":", place->index);
+            PUT_NUMBER(json, ",\"at\":", place->at);
+            i += entry->spans ? write_span(json, place, entry->edit_count - i) : 1;
         }
-        st_json_object_end(json);
+        PUT(json, "}");
     }
-    st_json_array_end(json);
-    st_put_u64(json, "rows", entry->rows);
-    st_put_u64(json, "bytes", entry->bytes);
-    st_json_object_end(json);
     return (char)(ranges ? '3' : items < entry->edit_count ? '2' : '1');
+}
+
+/* Returns the page version that it needs. */
+static char write_entry(st_json *json, const st_table_entry *entry)
+{
+    PUT_NUMBER(json, "{\"id\":\"", entry->id);
+    PUT(json, "\",\"name\":");
+    put_text(json, entry->name);
+    PUT(json, ",\"kind\":\"");
+    put_bytes(json, kinds[entry->edge], strlen(kinds[entry->edge]));
+    PUT(json, "\",\"state\":\"");
+    put_bytes(json, states[entry->live], strlen(states[entry->live]));
+    PUT(json, "\",\"list\":[");
+    write_list(json, entry->pages, entry->page_count);
+    PUT(json, "],\"edits\":[");
+    const char version = write_edits(json, entry);
+    PUT_NUMBER(json, "],\"rows\":\"", entry->rows);
+    PUT_NUMBER(json, "\",\"bytes\":\"", entry->bytes);
+    PUT(json, "\"}");
+    return version;
 }
 
 static sluice_status encode_entry(const st_table_entry *entry, pf_buffer *buffer, char *ret_version, sluice_error *err)
