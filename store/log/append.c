@@ -344,6 +344,18 @@ static sluice_status overlap_work(st_log *log, const pf_buffer *bytes, const st_
     return SLUICE_OK;
 }
 
+/* Makes the record part of the log. overlap_work has left its entry after the last one, so it is not hashed again. */
+static sluice_status note_flushed(st_log *log, const pf_buffer *bytes, const st_overlap *overlap, sluice_error *err)
+{
+    st_segment *active = &log->active;
+    if (!overlap)
+        return note_written(log, bytes, err);
+    const st_entry *entry = &active->entries[active->entry_count++];
+    PF_ALWAYS(entry->offset == active->end && entry->size == bytes->length);
+    active->end += entry->size;
+    return SLUICE_OK;
+}
+
 /* The one write and the one flush. An error that a failpoint makes here stands for one of the call before it. */
 static sluice_status write_record(st_log *log, const pf_buffer *bytes, const st_overlap *overlap, sluice_error *err)
 {
@@ -441,7 +453,7 @@ sluice_status st_log_append_settled(st_log *log, const pf_buffer *manifest, cons
             (void)note_written(log, bytes, NULL);
         goto done;
     }
-    PF_GOTO(status, done, note_written(log, bytes, err));
+    PF_GOTO(status, done, note_flushed(log, bytes, overlap, err));
     *ret_outcome = ST_APPEND_ACKNOWLEDGED;
     /* The flush returned: whatever becomes of the mark, the record is durable. A mark that could not be written would
      * hide later damage, so the log is then made suspect, which ends with a new mark. */
