@@ -6,6 +6,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* A write's short lists grow by fours, so that those of a small write never move. */
+static size_t room_for_one_more(uint32_t count)
+{
+    return ((size_t)count | 3) + 1;
+}
+
 /* ---- sets of values ---- */
 
 static const st_run_ref *run_of(const ad_keys *keys, uint32_t fragment)
@@ -190,8 +196,11 @@ sluice_status ad_commit_change(co_write *write, ad_verb verb, const ad_keys *key
     sluice_status status = fill_set(write, keys, &set, err);
     if (status != SLUICE_OK || (keys->places && !set.whole && set.hash_count == 0)) /* each tuple has a null */
         return drop_set(&set, status);
-    status = PF_APPEND(changes->items, changes->count, err, set);
-    return status == SLUICE_OK ? SLUICE_OK : drop_set(&set, status);
+    status = PF_RESIZE(changes->items, room_for_one_more(changes->count), err);
+    if (status != SLUICE_OK)
+        return drop_set(&set, status);
+    changes->items[changes->count++] = set;
+    return SLUICE_OK;
 }
 
 sluice_status ad_commit_read(co_write *write, co_read_kind kind, const ad_keys *keys, sluice_error *err)
@@ -353,7 +362,9 @@ static sluice_status add_gate(co_write *write, lk_gate_kind kind, uint64_t table
                               .incarnation = st_snapshot_view(write->base)->incarnation,
                               .table = table,
                               .exclusive = exclusive};
-    return PF_APPEND(write->gates, write->gate_count, err, gate);
+    PF_TRY(PF_RESIZE(write->gates, room_for_one_more(write->gate_count), err));
+    write->gates[write->gate_count++] = gate;
+    return SLUICE_OK;
 }
 
 sluice_status ad_gate_table(co_write *write, uint64_t table, bool exclusive, sluice_error *err)

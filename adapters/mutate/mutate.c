@@ -7,7 +7,6 @@
 #include "adapters/mutate/mutate_input.h"
 #include "adapters/registry.h"
 #include "platform/check.h"
-#include "store/format/json.h"
 #include "store/rules/rule_check.h"
 #include <string.h>
 
@@ -20,22 +19,17 @@ static const char *display_name(const co_mutate_options *options)
 sluice_status mut_request_digest(const co_mutate_options *options, const char *text, size_t length,
                                  pf_sha256 *ret_digest, sluice_error *err)
 {
-    pf_buffer buffer = {0};
-    st_json json;
-    sluice_status status;
-    st_json_begin(&json, &buffer);
-    st_json_object(&json);
-    st_json_name(&json, "format");
-    st_json_text(&json, "sluice-mutate-request/1");
-    st_json_name(&json, "if_head");
-    st_json_id(&json, &options->if_head);
-    st_json_object_end(&json);
-    PF_GOTO(status, done, st_json_end(&json, true, err));
-    PF_GOTO(status, done, pf_buffer_append(&buffer, text, length, err));
-    *ret_digest = pf_sha256_of(buffer.data, buffer.length);
-done:
-    pf_buffer_free(&buffer);
-    return status;
+    static const char before[] = "{\"format\":\"sluice-mutate-request/1\",\"if_head\":\"", after[] = "\"}\n";
+    char line[sizeof before - 1 + PF_ID_TEXT - 1 + sizeof after - 1];
+    pf_sha256_stream *stream = NULL;
+    memcpy(line, before, sizeof before - 1);
+    pf_id_text(&options->if_head, line + sizeof before - 1);
+    memcpy(line + sizeof line - (sizeof after - 1), after, sizeof after - 1);
+    PF_TRY(pf_sha256_begin(&stream, err));
+    pf_sha256_add(stream, line, sizeof line);
+    pf_sha256_add(stream, text, length);
+    *ret_digest = pf_sha256_end(stream);
+    return SLUICE_OK;
 }
 
 static void begin_job(mut_job *job, co_write *write)

@@ -26,6 +26,7 @@
 #include "platform/array.h"
 #include "store/format/tree.h"
 #include "store/fragment/key.h"
+#include "store/fragment/row_block.h"
 #include "store/read/row_cursor.h"
 #include "store/state/layout.h"
 #include "worker/ingest/check.h"
@@ -130,12 +131,14 @@ struct mut_type {
     st_column_builder **keys;  /* the keys of objects and of what is sought, in step */
     uint32_t key_members;      /* key_count, or 1 */
     st_column_builder **rows;  /* of new fragments: per column, then _row_id and _commit; each made on demand */
+    st_column *row_views;      /* of those */
+    st_block_schema blocks;    /* their specs */
     bool ready;                /* all of these are set up */
+    struct mut_slot *slots;    /* by key */
+    mut_object **objects;      /* all, in the order in which they were met */
+    uint32_t slot_count, object_room;
     /* The members above outlast a small plan. */
-    struct mut_slot *slots; /* by key */
-    uint32_t slot_count, named_count;
-    mut_object **objects; /* all, in the order in which they were met */
-    uint32_t object_count, object_room;
+    uint32_t named_count, object_count;
     st_table_reader *reader;
     bool probed; /* the base was asked about it */
 };

@@ -14,8 +14,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHUNK_FIRST 128u /* words */
-#define CHUNK_MOST  (1u << 20)
+#define SLOTS_FIRST   16u
+#define OBJECTS_FIRST 8u
+#define CHUNK_FIRST   128u /* words */
+#define CHUNK_MOST    (1u << 20)
+
+/* It repeats a part of the hash, so that probing and growing read no objects, which are scattered in memory. */
+typedef struct mut_slot {
+    uint32_t hash;
+    uint32_t object; /* 1 + its index; 0: the slot is free */
+} mut_slot;
+
+typedef struct mut_chunk {
+    struct mut_chunk *older;
+    size_t used, room;
+    uint64_t words[]; /* zero from `used` on */
+} mut_chunk;
 
 /* ---- types ---- */
 
@@ -50,8 +64,10 @@ static sluice_status make_type(mut_job *job, mut_type *type, sluice_error *err)
     type->pool = calloc((size_t)type->count + 1, sizeof(st_column_builder *));
     type->checks = calloc((size_t)type->count + 1, sizeof(*type->checks));
     type->rows = calloc((size_t)type->count + 2, sizeof(st_column_builder *));
-    if (!type->pool || !type->checks || !type->rows)
+    type->row_views = calloc((size_t)type->count + 2, sizeof *type->row_views);
+    if (!type->pool || !type->checks || !type->rows || !type->row_views)
         return pf_fail_memory(err);
+    PF_TRY(st_block_schema_make(type->specs, type->count, &type->blocks, err));
     PF_TRY(make_key(type, err));
     for (uint32_t i = 0; i < type->count; i++) {
         const st_property *property = i < type->ends ? NULL : &type->def->properties[i - type->ends];
@@ -66,21 +82,33 @@ static sluice_status make_type(mut_job *job, mut_type *type, sluice_error *err)
 
 typedef struct mut_model {
     st_schema *schema; /* shared; NULL: the model is not to be kept */
+    mut_chunk *chunk;  /* an empty one for the next plan, or NULL */
     uint32_t count;
-    bool *used; /* for each type, by this plan; behind `types` */
+    uint32_t used_first, used_end; /* the used types lie between these; both 0: there are none */
+    bool *used;                    /* for each type, by this plan; behind `types` */
     mut_type types[];
 } mut_model;
 
-static void clear_objects(mut_type *type)
+static void free_objects(mut_type *type)
 {
     free(type->objects);
     free(type->slots);
     memset(&type->slots, 0, sizeof *type - offsetof(mut_type, slots));
 }
 
+/* Keeps the arrays if they have never grown. */
+static void clear_objects(mut_type *type)
+{
+    if (type->object_room > OBJECTS_FIRST || type->slot_count > SLOTS_FIRST)
+        free_objects(type);
+    if (type->named_count > 0)
+        memset(type->slots, 0, type->slot_count * sizeof *type->slots);
+    memset(&type->named_count, 0, sizeof *type - offsetof(mut_type, named_count));
+}
+
 static void clear_type(mut_type *type)
 {
-    clear_objects(type);
+    free_objects(type);
     if (!type->specs) /* make_type has not begun */
         return;
     for (uint32_t i = 0; type->pool && i < type->count; i++)
@@ -93,6 +121,8 @@ static void clear_type(mut_type *type)
         st_column_builder_free(type->keys[i]);
     free(type->pool);
     free(type->rows);
+    free(type->row_views);
+    st_block_schema_free(&type->blocks);
     free(type->checks);
     free(type->keys);
     free(type->key_specs); /* the columns' */
@@ -116,18 +146,26 @@ static void release_model(void *data)
     for (uint32_t i = 0; i < model->count; i++)
         clear_type(&model->types[i]);
     st_schema_free(model->schema);
+    free(model->chunk);
     free(model);
 }
 
 bool mut_next_used(const mut_job *job, mut_type **type)
 {
-    const size_t from = *type ? (size_t)(*type - job->types) + 1 : 0;
-    const bool *next = memchr(job->model->used + from, 1, job->type_count - from);
-    *type = next ? &job->types[next - job->model->used] : NULL;
-    return next != NULL;
+    const mut_model *model = job->model;
+    const size_t from = *type ? (size_t)(*type - job->types) + 1 : model->used_first;
+    *type = NULL;
+    if (from >= model->used_end)
+        return false;
+    const bool *next = &model->used[from];
+    if (!*next)
+        next = memchr(next, 1, model->used_end - from);
+    PF_ALWAYS(next); /* the last one before the end is used */
+    *type = &job->types[next - model->used];
+    return true;
 }
 
-static void keep_model(const mut_job *job)
+static void keep_model(mut_job *job)
 {
     for (mut_type *type = NULL; mut_next_used(job, &type);) {
         job->model->used[type - job->types] = false;
@@ -136,6 +174,14 @@ static void keep_model(const mut_job *job)
             clear_objects(type);
         else
             clear_type(type);
+    }
+    job->model->used_first = job->model->used_end = 0;
+    mut_chunk *chunk = job->chunks;
+    if (chunk && !chunk->older && chunk->room <= 2 * CHUNK_FIRST) {
+        memset(chunk->words, 0, chunk->used * sizeof *chunk->words);
+        chunk->used = 0;
+        job->model->chunk = chunk;
+        job->chunks = NULL;
     }
     *st_graph_kept(job->graph, ST_KEPT_MODEL) = (st_kept){job->model, release_model};
 }
@@ -157,17 +203,14 @@ sluice_status mut_model_make(mut_job *job, st_schema *lasting, sluice_error *err
         for (uint32_t i = 0; i < model->count; i++)
             model->types[i] = (mut_type){.def = &job->schema->types[i], .ends = job->schema->types[i].edge ? 2 : 0};
     }
+    PF_ASSERT(!job->chunks);
+    job->chunks = model->chunk;
+    model->chunk = NULL;
     job->model = model;
     job->types = model->types;
     job->type_count = job->schema->type_count;
     return SLUICE_OK;
 }
-
-typedef struct mut_chunk {
-    struct mut_chunk *older;
-    size_t used, room;
-    uint64_t words[];
-} mut_chunk;
 
 /* Zeroed, until the model is freed; NULL without memory. Large chunks can spill (platform/files/spill.h), single objects
  * could not. */
@@ -207,7 +250,13 @@ void mut_model_free(mut_job *job)
 
 sluice_status mut_type_need(mut_job *job, mut_type *type, sluice_error *err)
 {
-    job->model->used[type - job->types] = true;
+    mut_model *model = job->model;
+    const uint32_t at = (uint32_t)(type - job->types);
+    model->used[at] = true;
+    if (model->used_end == 0 || at < model->used_first)
+        model->used_first = at;
+    if (at >= model->used_end)
+        model->used_end = at + 1;
     return type->specs ? SLUICE_OK : make_type(job, type, err);
 }
 
@@ -249,17 +298,11 @@ static void drop_key(mut_type *type, uint64_t key)
 
 /* ---- the table of objects ---- */
 
-/* It repeats a part of the hash, so that probing and growing read no objects, which are scattered in memory. */
-typedef struct mut_slot {
-    uint32_t hash;
-    uint32_t object; /* 1 + its index; 0: the slot is free */
-} mut_slot;
-
 static mut_object *look_up(const mut_type *type, uint64_t hash, uint64_t key)
 {
     st_column storage[ST_RUN_COLUMNS_MAX];
     const st_column *columns[ST_RUN_COLUMNS_MAX];
-    if (type->slot_count == 0)
+    if (type->named_count == 0)
         return NULL;
     mut_key_views(type, storage, columns);
     for (uint32_t at = (uint32_t)hash & (type->slot_count - 1); type->slots[at].object;
@@ -286,7 +329,7 @@ static sluice_status enter(mut_type *type, mut_object *object, sluice_error *err
 {
     PF_ASSERT(object == type->objects[type->object_count - 1]);
     if (2 * (type->named_count + 1) > type->slot_count) {
-        uint32_t slot_count = type->slot_count ? type->slot_count * 2 : 64;
+        uint32_t slot_count = type->slot_count ? type->slot_count * 2 : SLOTS_FIRST;
         mut_slot *slots = calloc(slot_count, sizeof *slots);
         if (!slots)
             return pf_fail_memory(err);
@@ -306,7 +349,7 @@ static sluice_status enter(mut_type *type, mut_object *object, sluice_error *err
 static sluice_status make_object(mut_job *job, mut_type *type, mut_object **ret_object, sluice_error *err)
 {
     if (type->object_count == type->object_room) {
-        uint32_t room = type->object_room ? type->object_room * 2 : 16;
+        uint32_t room = type->object_room ? type->object_room * 2 : OBJECTS_FIRST;
         PF_TRY(PF_RESIZE(type->objects, room, err));
         type->object_room = room;
     }

@@ -103,13 +103,13 @@ static inline ad_keys choose(collector *all, choice which, uint32_t column)
 static sluice_status add_read(collector *all, co_read_kind kind, choice which, uint32_t column, sluice_error *err)
 {
     const ad_keys keys = choose(all, which, column);
-    return ad_commit_read(all->job->write, kind, &keys, err);
+    return keys.hash_count > 0 ? ad_commit_read(all->job->write, kind, &keys, err) : SLUICE_OK;
 }
 
 static sluice_status add_change(collector *all, ad_verb verb, choice which, uint32_t column, sluice_error *err)
 {
     const ad_keys keys = choose(all, which, column);
-    return ad_commit_change(all->job->write, verb, &keys, err);
+    return keys.hash_count > 0 ? ad_commit_change(all->job->write, verb, &keys, err) : SLUICE_OK;
 }
 
 static sluice_status add_tuples(collector *all, const st_unique *unique, bool freed, sluice_error *err)

@@ -44,8 +44,7 @@ typedef struct table_edit {
 
 static void free_table_edit(table_edit *table)
 {
-    free(table->inserted);
-    free(table->changed);
+    free(table->inserted); /* and `changed`, which follows it */
     free(table->gone);
     st_edit_free(&table->edit);
 }
@@ -77,12 +76,13 @@ static void sort_objects(mut_object **objects, uint32_t count, int (*compare)(co
 static sluice_status gather(table_edit *table, sluice_error *err)
 {
     mut_type *type = table->type;
-    size_t room = (size_t)type->object_count + 1;
-    table->inserted = calloc(room, sizeof(mut_object *));
-    table->changed = calloc(room, sizeof(mut_object *));
-    table->gone = calloc(room, sizeof(*table->gone));
-    if (!table->inserted || !table->changed || !table->gone)
-        return pf_fail_memory(err);
+    uint32_t existing = 0;
+    for (uint32_t i = 0; i < type->object_count; i++)
+        existing += type->objects[i]->existed;
+    PF_TRY(PF_RESIZE(table->inserted, (size_t)type->object_count + 1, err));
+    table->changed = table->inserted + (type->object_count - existing);
+    if (existing > 0)
+        PF_TRY(PF_RESIZE(table->gone, existing, err));
     for (uint32_t i = 0; i < type->object_count; i++) {
         mut_object *object = type->objects[i];
         if (object->exists && !object->existed)
@@ -92,7 +92,7 @@ static sluice_status gather(table_edit *table, sluice_error *err)
         if (object->changed || (object->existed && !object->exists))
             table->gone[table->gone_count++] = object->row_id;
     }
-    PF_ASSERT(table->inserted_count <= type->object_count);
+    PF_ASSERT(table->inserted_count <= type->object_count - existing && table->gone_count <= existing);
     sort_objects(table->inserted, table->inserted_count, by_record);
     table->inserts_ids = table->inserted_count > 0 && table->inserted[0]->row_id != 0;
     for (uint32_t i = 1; i < table->inserted_count; i++)
@@ -112,19 +112,10 @@ typedef struct row_columns {
     uint32_t count;
 } row_columns;
 
-/* The builders are the type's. */
+/* All of it is the type's. */
 static sluice_status columns_make(const mut_type *type, bool ids, row_columns *ret, sluice_error *err)
 {
-    static char id_name[] = ST_FRAGMENT_ROW_ID, commit_name[] = ST_FRAGMENT_COMMIT;
-    ret->specs = malloc(((size_t)type->count + 2) * sizeof(*ret->specs));
-    ret->views = malloc(((size_t)type->count + 2) * sizeof(*ret->views));
-    ret->builders = type->rows;
-    if (!ret->specs || !ret->views)
-        return pf_fail_memory(err);
-    memcpy(ret->specs, type->specs, type->count * sizeof(*ret->specs));
-    ret->specs[type->count] = (st_column_spec){.name = id_name, .type = ST_ROW_ID};
-    ret->specs[type->count + 1] = (st_column_spec){.name = commit_name, .type = ST_COMMIT_ID};
-    ret->count = type->count + (ids ? 2 : 0);
+    *ret = (row_columns){type->blocks.specs, type->rows, type->row_views, type->count + (ids ? 2 : 0)};
     for (uint32_t i = 0; i < ret->count; i++)
         if (!ret->builders[i])
             PF_TRY(st_column_builder_new(&ret->specs[i], &ret->builders[i], err));
@@ -139,8 +130,6 @@ static void columns_free(row_columns *columns)
         st_column_builder_free(columns->builders[i]);
         columns->builders[i] = NULL;
     }
-    free(columns->views);
-    free(columns->specs);
 }
 
 /* Rows [first, end) of the objects. */
@@ -184,7 +173,7 @@ static sluice_status attach_rows(table_edit *table, uint32_t count, const row_co
         add->high = ids[count - 1];
     }
     if (job->write->row_records)
-        return st_row_block_encode(from->specs, from->views, from->count, &add->fragment, err);
+        return st_block_encode(&table->type->blocks, from->views, &add->fragment, err);
     return st_workspace_encode(job->graph, &base->schema_identity, table->type->def->table, from->specs, from->views,
                                from->count, &add->fragment, err);
 }
@@ -229,9 +218,7 @@ static sluice_status attach_all(table_edit *table, record_size *size, sluice_err
     size->is_small &= table->is_small;
     if (!size->is_small && !size->is_wide)
         return SLUICE_OK;
-    table->edit.adds = calloc(2, sizeof(*table->edit.adds));
-    if (!table->edit.adds)
-        return pf_fail_memory(err);
+    PF_TRY(PF_NEW(table->edit.adds, table->inserted_count > 0 && table->changed_count > 0 ? 2 : 1, err));
     PF_TRY(attach(table, table->inserted, table->inserted_count, table->inserts_ids, err));
     PF_TRY(attach(table, table->changed, table->changed_count, true, err));
     uint64_t own = 0;
@@ -429,9 +416,8 @@ sluice_status mut_add_edits(mut_job *job, sluice_error *err)
     uint32_t count = 0, used = 0;
     for (mut_type *type = NULL; mut_next_used(job, &type);)
         used++;
-    table_edit *tables = calloc((size_t)used + 1, sizeof(*tables));
-    if (!tables)
-        return pf_fail_memory(err);
+    table_edit *tables = NULL;
+    PF_TRY(PF_ARENA_NEW(&job->write->arena, tables, used, err));
     job->staged = 0;
     for (mut_type *type = NULL; mut_next_used(job, &type);)
         if (has_effect(type)) {
@@ -441,6 +427,5 @@ sluice_status mut_add_edits(mut_job *job, sluice_error *err)
     sluice_status status = add_edits(job, tables, count, err);
     for (uint32_t i = 0; i < count; i++)
         free_table_edit(&tables[i]);
-    free(tables);
     return status;
 }

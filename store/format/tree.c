@@ -48,44 +48,50 @@ static sluice_status arena_take(st_tree *tree, size_t size, void **ret_memory, s
     return SLUICE_OK;
 }
 
-static sluice_status copy_text(st_tree *tree, const void *text, size_t length, const char **ret_text, sluice_error *err)
-{
-    void *memory = NULL;
-    PF_TRY(arena_take(tree, length + 1, &memory, err));
-    if (length > 0)
-        memcpy(memory, text, length);
-    *ret_text = memory;
-    return SLUICE_OK;
-}
-
-/* A zero-terminated copy of a token's text, decoded. */
-static sluice_status keep_text(st_tree *tree, const st_token *token, const char **ret_text, size_t *ret_length,
+/* Copies a token's text, decoded, to *room, which is zeroed and has space for the encoded text and a terminator. Advances
+ * *room past both. */
+static sluice_status keep_text(const st_token *token, char **room, const char **ret_text, size_t *ret_length,
                                sluice_error *err)
 {
+    char *text = *room;
+    *room += token->length + 1;
+    *ret_text = text;
     if (!token->escaped) {
         *ret_length = token->length;
-        return copy_text(tree, token->text, token->length, ret_text, err);
+        memcpy(text, token->text, token->length);
+        return SLUICE_OK;
     }
     pf_buffer decoded = {0};
-    sluice_status status = st_token_decode(token, &decoded, err);
+    const sluice_status status = st_token_decode(token, &decoded, err);
+    PF_ALWAYS(decoded.length <= token->length);
     *ret_length = decoded.length;
-    if (status == SLUICE_OK)
-        status = copy_text(tree, decoded.data, decoded.length, ret_text, err);
+    if (decoded.length > 0)
+        memcpy(text, decoded.data, decoded.length);
     pf_buffer_free(&decoded);
     return status;
 }
 
-static sluice_status new_node(st_tree *tree, const st_token *token, st_node *parent, st_node **ret_node,
-                              sluice_error *err)
+/* A node, its name and its text are one allocation. `name` counts only for a member of an object. */
+static sluice_status new_node(st_tree *tree, const st_token *name, const st_token *token, st_node *parent,
+                              st_node **ret_node, sluice_error *err)
 {
+    const bool has_name = parent && parent->kind == ST_NODE_OBJECT;
+    size_t size = sizeof(st_node);
     void *memory = NULL;
     if (tree->nodes == tree->max_nodes)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a document of more than %u values", (unsigned)tree->max_nodes);
-    PF_TRY(arena_take(tree, sizeof(st_node), &memory, err));
+    if (has_name)
+        size += name->length + 1;
+    if (token->kind == ST_TOKEN_STRING || token->kind == ST_TOKEN_NUMBER)
+        size += token->length + 1; /* both lie in the document, so the sum cannot overflow */
+    PF_TRY(arena_take(tree, size, &memory, err));
     tree->nodes++;
     st_node *node = memory;
+    char *room = (char *)(node + 1);
     node->line = token->line;
     node->parent = parent;
+    if (has_name)
+        PF_TRY(keep_text(name, &room, &node->name, &node->name_length, err));
     switch (token->kind) {
     case ST_TOKEN_OBJECT:
         node->kind = ST_NODE_OBJECT;
@@ -96,7 +102,7 @@ static sluice_status new_node(st_tree *tree, const st_token *token, st_node *par
     case ST_TOKEN_STRING:
     case ST_TOKEN_NUMBER:
         node->kind = token->kind == ST_TOKEN_STRING ? ST_NODE_STRING : ST_NODE_NUMBER;
-        PF_TRY(keep_text(tree, token, &node->text, &node->length, err));
+        PF_TRY(keep_text(token, &room, &node->text, &node->length, err));
         break;
     case ST_TOKEN_TRUE:
     case ST_TOKEN_FALSE:
@@ -165,16 +171,12 @@ typedef struct cursor { /* where the next node is hung in */
     st_node *parent, *last;
 } cursor;
 
-static void hang_in(st_tree *tree, cursor *place, st_node *node, const char *name, size_t name_length)
+static void hang_in(st_tree *tree, cursor *place, st_node *node)
 {
     st_node *parent = place->parent;
     if (!parent) {
         tree->root = node;
         return;
-    }
-    if (parent->kind == ST_NODE_OBJECT) {
-        node->name = name;
-        node->name_length = name_length;
     }
     if (parent->count == 0)
         parent->first = node;
@@ -188,10 +190,10 @@ static void hang_in(st_tree *tree, cursor *place, st_node *node, const char *nam
 static sluice_status read_nodes(st_tree *tree, st_tokens *tokens, const char **ret_problem, uint64_t *ret_line,
                                 sluice_error *err)
 {
-    cursor stack[ST_TOKENS_DEPTH + 1] = {{0}};
-    const char *name = NULL;
-    size_t name_length = 0;
+    cursor stack[ST_TOKENS_DEPTH + 1];
+    st_token name = {.text = ""};
     unsigned depth = 0;
+    stack[0] = (cursor){0};
     for (;;) {
         st_token token;
         if (!st_tokens_next(tokens, &token)) {
@@ -202,7 +204,7 @@ static sluice_status read_nodes(st_tree *tree, st_tokens *tokens, const char **r
         if (token.kind == ST_TOKEN_END)
             return SLUICE_OK;
         if (token.kind == ST_TOKEN_NAME) {
-            PF_TRY(keep_text(tree, &token, &name, &name_length, err));
+            name = token;
             continue;
         }
         if (token.kind == ST_TOKEN_OBJECT_END || token.kind == ST_TOKEN_ARRAY_END) {
@@ -219,8 +221,8 @@ static sluice_status read_nodes(st_tree *tree, st_tokens *tokens, const char **r
         st_node *node = NULL;
         if (tree->nodes == tree->max_nodes)
             *ret_line = token.line;
-        PF_TRY(new_node(tree, &token, stack[depth].parent, &node, err));
-        hang_in(tree, &stack[depth], node, name, name_length);
+        PF_TRY(new_node(tree, &name, &token, stack[depth].parent, &node, err));
+        hang_in(tree, &stack[depth], node);
         if (node->kind == ST_NODE_OBJECT || node->kind == ST_NODE_ARRAY)
             stack[++depth] = (cursor){.parent = node};
     }

@@ -7,10 +7,15 @@
 
 static const char *const folders[] = {"keys", "deletions", "indexes", "lists", "fragments"};
 
+/* Every edit that is read has a name, and strspn would build a table of 256 entries on each call. */
 bool st_is_object_name(const char *text, size_t length)
 {
-    return length > 0 && text[0] != '.' &&
-           strspn(text, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.") == length;
+    __extension__ static const bool is_allowed[256] = {['0' ... '9'] = true, ['a' ... 'z'] = true, ['A' ... 'Z'] = true,
+                                                       ['-'] = true,         ['_'] = true,         ['.'] = true};
+    size_t allowed = 0;
+    while (is_allowed[(uint8_t)text[allowed]])
+        allowed++;
+    return length > 0 && text[0] != '.' && allowed == length;
 }
 
 sluice_status st_directory_make(pf_volume *volume, const char *path, sluice_error *err)

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SMALL_ROWS_BYTES  512u  /* of a delta in binary form; allocators cache blocks of this size */
 #define SMALL_DELTA_BYTES 2048u /* most encodings fit */
 
 void st_delta_free(st_delta *delta)
@@ -128,7 +129,7 @@ sluice_status st_delta_decode(const void *bytes, size_t length, st_delta *ret_de
 sluice_status st_delta_digest(const st_delta *delta, pf_sha256 *ret_digest, sluice_error *err)
 {
     pf_buffer bytes = {0};
-    PF_TRY(pf_buffer_reserve(&bytes, SMALL_DELTA_BYTES, err));
+    PF_TRY(pf_buffer_reserve(&bytes, delta->in_rows ? SMALL_ROWS_BYTES : SMALL_DELTA_BYTES, err));
     const sluice_status status = st_delta_encode(delta, &bytes, err);
     if (status == SLUICE_OK)
         *ret_digest = pf_sha256_of(bytes.data, bytes.length);
