@@ -413,6 +413,14 @@ class Untraced(ProgramTest):
         self.check("a revert or the expired history may hide")
         self.assertIn("conflict look-alike", self.run_program("merge", "G", "loader", "--into", "editor", *DOUBT).out)
 
+    def test_undoing_an_undo_brings_back_no_node_that_was_deleted_later(self) -> None:
+        self.begin(None, "CREATE (:L {k: 'a', v: 1})")
+        self.replace("main", L="k,v\na,2\n")
+        self.done("undo", "G", "head")
+        self.done("query", "G", "MATCH (n) DELETE n")
+        refusal = self.run_program("undo", "G", "head~1")
+        self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 1), refusal.out)
+
     def test_both_sides_undo_an_overwrite(self) -> None:
         self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 2})")
         self.replace("loader", N="k,v\na,1\nc,3\n")

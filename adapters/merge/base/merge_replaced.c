@@ -59,8 +59,9 @@ typedef struct search {
     bool synced, reverted; /* the kind of the commit that is certain */
     bool applied;          /* a schema */
     bool ignores_syncs, ignores_reverts;
-    bool has_doubtful_merge; /* that may have brought a replacement of the table */
-    bool has_gaps;           /* gc has dropped the records of some commits */
+    bool has_doubtful_merge;  /* that may have brought a replacement of the table */
+    bool has_doubtful_revert; /* that may have taken one back */
+    bool has_gaps;            /* gc has dropped the records of some commits */
 } search;
 
 static bool adds_rows(const st_commit *commit, uint64_t table)
@@ -119,8 +120,10 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
         return SLUICE_OK;
     const bool reverts = strcmp(commit->kind, "revert") == 0 && !s->ignores_reverts;
     s->synced = syncs;
-    if (reverts && commit->deleted > 0)
+    if (reverts && commit->deleted > 0) {
         s->found = POSSIBLE;
+        s->has_doubtful_revert = true;
+    }
     if (s->synced || (loads && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
@@ -397,7 +400,7 @@ sluice_status mrg_find_replacement(mrg_job *job, bool source, const st_type_def 
         PF_TRY(search_side(&s, source, err));
     const bool is_taken_back = job->options->undo && source; /* its rows come back under their own ids */
     *ret_how = ST_NOT_REPLACED;
-    if (s.found == POSSIBLE && !is_taken_back)
+    if (s.found == POSSIBLE && (!is_taken_back || s.has_doubtful_revert))
         *ret_how = ST_MAYBE_REPLACED;
     if (s.found == CERTAIN)
         *ret_how = s.synced ? ST_SYNCED : ST_OVERWRITTEN;

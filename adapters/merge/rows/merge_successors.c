@@ -11,7 +11,7 @@
  * | another row                                                     | one conflict                                |
  * | nothing                                                         | merge_decide.c and merge_untraced.c decide  |
  *
- * An equal row is a conflict too if gc has left it uncertain whether a load or statements have done this. It is always one in a
+ * An equal row is a conflict too if gc or a revert has left it uncertain whether a load or statements have done this. It is always one in a
  * type with a generated key, since the input may have stated that key, and the table may hold other labels. There, a row that the
  * editor has added too is left to the search for twins.
  *
@@ -40,7 +40,7 @@ typedef struct matching {
     mrg_groups groups;
     mrg_table *table;
     bool is_certain;                            /* that an equal new row of the loader is a copy */
-    bool has_expired;                           /* so the load itself is uncertain */
+    bool is_doubtful;                           /* the load itself is uncertain, after gc or a revert */
     st_row_set *spared_added, *spared_inserted; /* places */
 } matching;
 
@@ -54,10 +54,10 @@ static sluice_status match_sides(mrg_job *job, mrg_table *table, matching_fn *ea
         PF_TRY(mrg_find_replacement(job, side == MRG_SOURCE, table->type, &how, err));
         if (how == ST_NOT_REPLACED)
             continue;
-        matching all = {.table = table, .has_expired = how == ST_MAYBE_REPLACED};
+        matching all = {.table = table, .is_doubtful = how == ST_MAYBE_REPLACED};
         /* The loader's edges name its own copies of nodes. Choosing the loader must keep those, or nothing would merge. */
         const bool keeps_copies = !table->type->edge && mrg_chooses(job, side == MRG_SOURCE);
-        all.is_certain = !all.has_expired && mrg_is_keyless(table->type) && !keeps_copies;
+        all.is_certain = !all.is_doubtful && mrg_is_keyless(table->type) && !keeps_copies;
         sluice_status status = mrg_groups_open(job, table->type, side == MRG_SOURCE, &all.groups, err);
         if (status == SLUICE_OK)
             status = each(&all, context, err);
@@ -214,7 +214,7 @@ static sluice_status report(const matching *all, const mrg_changed_row *row, slu
     st_table_reader *base = NULL;
     PF_TRY(st_table_reader_get(mrg_rows(&job->bases[0]), all->table->type->table, &base, err));
     PF_TRY(mrg_conflict(job, CO_CONFLICT_REPLACED, base, row->place, NULL, &st_snapshot_view(job->write->base)->head,
-                        &job->result->source_head, texts[all->has_expired][all->groups.source_loads], err));
+                        &job->result->source_head, texts[all->is_doubtful][all->groups.source_loads], err));
     if (!all->is_certain)
         mrg_advise_last(job, MRG_DOUBT_REMEDY, MRG_DOUBT_REMEDY);
     else if (row->identities > 0)

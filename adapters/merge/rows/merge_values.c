@@ -45,7 +45,7 @@ typedef struct grouping {
     uint64_t part, parts;
     bool by_row;     /* a group is the equal rows of a node type */
     bool sums;       /* a property has the rule `sum` */
-    bool is_assumed; /* gc has left it uncertain that a side has replaced the table */
+    bool is_assumed; /* gc or a revert has left it uncertain that a side has replaced the table */
     bool overlaps;   /* by_row: both sides have changed one */
     pf_buffer text;
 } grouping;
