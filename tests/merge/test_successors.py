@@ -402,16 +402,15 @@ class Untraced(ProgramTest):
         refusal = self.run_program("merge", "G", "loader", "--into", "editor")
         self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 2), refusal.out)
 
-    def test_undone_statements_unite_no_equal_rows(self) -> None:
+    def test_undone_statements_replace_nothing(self) -> None:
         self.begin(NAMED, "CREATE (:N {k: 'a', v: 1})")
         for branch, value in ("loader", 2), ("editor", 3):
             self.done("query", "G", "MATCH (n) DELETE n CREATE (:N {k: 'y', v: 9})", "--branch", branch)
             self.done("undo", "G", "head", "--branch", branch)
             self.done("query", "G", f"CREATE (:N {{k: 'z', v: {value}}})", "--branch", branch)
-        self.check([1, 2, 3], *DOUBT)
+        self.check([1, 2, 3])
         self.edit("MATCH (n {v: 3}) SET n.v = 2")
-        self.check("a revert or the expired history may hide")
-        self.assertIn("conflict look-alike", self.run_program("merge", "G", "loader", "--into", "editor", *DOUBT).out)
+        self.assertIn("conflict look-alike", self.run_program("merge", "G", "loader", "--into", "editor").out)
 
     def test_undoing_an_undo_brings_back_no_node_that_was_deleted_later(self) -> None:
         self.begin(None, "CREATE (:L {k: 'a', v: 1})")

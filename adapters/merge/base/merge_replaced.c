@@ -5,7 +5,7 @@
  * | Commit that adds rows to the table        | Evidence                                            |
  * |-------------------------------------------|-----------------------------------------------------|
  * | a sync, or a load that also deleted rows  | certain: kind and counts outlive gc                 |
- * | a revert that also deleted rows           | possible, since it may take back such a load        |
+ * | a revert that also deleted rows           | possible if the history has such a load             |
  * | another load, whose record is retained    | certain if its change set has the entire table      |
  * | another load, whose record has expired    | possible if the table was empty at a base           |
  * | one that this graph has never seen        | what its merge lists (store/state/replacements.h)   |
@@ -53,6 +53,7 @@ typedef struct search {
     pf_buffer *replaced;                                /* the text of a list */
     pf_number_map overwritten, synced_tables, possible; /* its tables */
     PF_ARRAY(uint64_t) removed;                         /* the incarnations that have no log */
+    PF_ARRAY(uint64_t) reverted_tables;                 /* those with a doubtful revert, which are not listed yet */
     pf_number_map listed;                               /* those for which a merge has a list */
     evidence found;
     bool was_empty;        /* at a base */
@@ -120,10 +121,7 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
         return SLUICE_OK;
     const bool reverts = strcmp(commit->kind, "revert") == 0 && !s->ignores_reverts;
     s->synced = syncs;
-    if (reverts && commit->deleted > 0) {
-        s->found = POSSIBLE;
-        s->has_doubtful_revert = true;
-    }
+    s->has_doubtful_revert |= reverts && commit->deleted > 0;
     if (s->synced || (loads && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
@@ -214,6 +212,8 @@ static sluice_status collect_replaced(search *s, const st_record *record, const 
             continue;
         search one = {.job = s->job, .table = table, .was_empty = is_empty_at_a_base(s->job, table)};
         status = judge_load(&one, record, commit, index, &changes, err);
+        if (status == SLUICE_OK && one.has_doubtful_revert)
+            status = PF_ARRAY_PUSH(&s->reverted_tables, err, table);
         how = one.synced ? ST_SYNCED : one.found == CERTAIN ? ST_OVERWRITTEN : ST_MAYBE_REPLACED;
         if (status == SLUICE_OK && one.found != NONE)
             status = list_table(s, table, how, err);
@@ -311,6 +311,49 @@ static sluice_status search_history(search *s, const st_history *own, const st_h
     return status;
 }
 
+/* After the commits are judged: a revert is no evidence unless it may have taken back a replacement. */
+static sluice_status weigh_revert(search *s, const st_history *own, sluice_error *err)
+{
+    search earlier = {.job = s->job,
+                      .table = s->table,
+                      .judge = judge_replacing,
+                      .ignores_syncs = s->ignores_syncs,
+                      .ignores_reverts = true};
+    if (!s->has_doubtful_revert || s->found == CERTAIN)
+        return SLUICE_OK;
+    PF_TRY(search_history(&earlier, own, &(st_history){0}, err));
+    s->has_doubtful_revert = earlier.found != NONE || earlier.has_gaps;
+    if (s->has_doubtful_revert)
+        s->found = POSSIBLE;
+    return SLUICE_OK;
+}
+
+static sluice_status list_reverted_tables(search *s, const st_history *own, sluice_error *err)
+{
+    PF_ARRAY_SORT(&s->reverted_tables, pf_compare_u64);
+    for (size_t i = 0; i < s->reverted_tables.count; i++) {
+        search one = {.job = s->job, .table = s->reverted_tables.items[i], .has_doubtful_revert = true};
+        if (i > 0 && one.table == s->reverted_tables.items[i - 1])
+            continue;
+        PF_TRY(weigh_revert(&one, own, err));
+        if (one.found != NONE)
+            PF_TRY(list_table(s, one.table, ST_MAYBE_REPLACED, err));
+    }
+    return SLUICE_OK;
+}
+
+/* search_history, and then the earlier history for each revert that it has met. */
+static sluice_status search_with_reverts(search *s, const st_history *own, const st_history *other, sluice_error *err)
+{
+    sluice_status status = search_history(s, own, other, err);
+    if (status == SLUICE_OK)
+        status = weigh_revert(s, own, err);
+    if (status == SLUICE_OK)
+        status = list_reverted_tables(s, own, err);
+    PF_ARRAY_FREE(&s->reverted_tables);
+    return status;
+}
+
 sluice_status mrg_visit_commits(mrg_job *job, const st_history *own, const st_history *other, mrg_commit_fn *each,
                                 void *context, bool *has_gaps, sluice_error *err)
 {
@@ -356,7 +399,7 @@ static sluice_status search_side(search *s, bool source, sluice_error *err)
     if (status == SLUICE_OK && !source)
         status = st_history_of(job->graph, theirs, &other, err);
     if (status == SLUICE_OK)
-        status = search_history(s, &own, &other, err);
+        status = search_with_reverts(s, &own, &other, err);
     st_history_free(&own);
     st_history_free(&other);
     if (s->judge == judge_replacing && s->found == POSSIBLE && job->options->matches_by_id)
@@ -415,7 +458,7 @@ sluice_status mrg_list_replaced(mrg_job *job, const st_history *target, pf_buffe
     for (uint32_t i = 0; i < schema->type_count; i++)
         may_matter |= mrg_may_have_twins(&schema->types[i]);
     PF_TRY(pf_buffer_append_text(text, "\n", err));
-    return may_matter ? finish_list(&s, search_history(&s, &job->source_history, target, err), err) : SLUICE_OK;
+    return may_matter ? finish_list(&s, search_with_reverts(&s, &job->source_history, target, err), err) : SLUICE_OK;
 }
 
 sluice_status mrg_mark_replaced(mrg_job *job, const st_history *target, sluice_error *err)
