@@ -50,7 +50,8 @@ class SmallJobs(BoltTest):
         self.assertLessEqual(calls["recvmsg"], calls["sendmsg"] + len(runners) + 1)  # each may be waiting for an order
 
         calls = self.count_calls([gateway], lambda: self.write_row(client), "--follow-forks")
-        self.assertIn(calls["sendmsg"], range(2 * JOBS - 2, 2 * JOBS + JOBS // 4))  # to the supervisor, and to the client
+        # For each job, one goes to the supervisor, and one to the client.
+        self.assertIn(calls["sendmsg"], range(2 * JOBS - 2, 2 * JOBS + JOBS // 4))
 
         calls = self.count_calls([self.server.pid], lambda: self.write_row(client))
         self.assertLess(calls["getrandom"], JOBS // 4)

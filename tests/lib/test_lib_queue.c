@@ -10,6 +10,7 @@
 #include "tests/support/seeds.h"
 #include "tests/support/test.h"
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sched.h>
 #include <signal.h>
 #include <sluice/sluice.h>
@@ -177,8 +178,7 @@ static void finish(crowd *all)
         ASSERT_OK(sluice_count(snapshot, i ? "Odd" : "Even", &rows, &err));
         assert_int_equal(rows, expected[i]);
     }
-    print_message("%llu commits, of which %u shared a flush\n", (unsigned long long)(expected[0] + expected[1]),
-                  all->grouped);
+    print_message("%" PRIu64 " commits, of which %u shared a flush\n", expected[0] + expected[1], all->grouped);
     sluice_snapshot_close(snapshot);
     sluice_close(graph);
     free(all->queue);

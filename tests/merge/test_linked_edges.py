@@ -146,7 +146,7 @@ class Linked(ProgramTest):
 
 
 class Keyless(ProgramTest):
-    """A sync gives new row ids to all linked nodes without a key, and their edges follow the version that a merge keeps."""
+    """A sync replaces all linked nodes without a key, and their edges follow the version that a merge keeps."""
 
     def setUp(self) -> None:
         super().setUp()
