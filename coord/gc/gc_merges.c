@@ -79,8 +79,7 @@ static sluice_status note_commit(st_graph *graph, const st_record *record, const
         PF_TRY(pf_number_map_add(seen, kind, 0, err));
     if (kind == LOAD && !record->collected) /* only the change set shows the overwrite of an empty table */
         PF_TRY(st_generation_changes(graph, record, index, &changes, err));
-    const bool judges_tables = kind == REVERT ? commit->deleted > 0 : kind != KINDS;
-    for (uint32_t k = 0; k < commit->edit_count && judges_tables && status == SLUICE_OK; k++) {
+    for (uint32_t k = 0; k < commit->edit_count && kind != KINDS && status == SLUICE_OK; k++) {
         const uint64_t table = commit->edits[k].table;
         unsigned own = kind;
         for (uint32_t i = 0; i < changes.count; i++)

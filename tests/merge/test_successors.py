@@ -420,6 +420,27 @@ class Untraced(ProgramTest):
         refusal = self.run_program("undo", "G", "head~1")
         self.assertEqual((refusal.code, refusal.out.count("conflict divergent-replace")), (3, 1), refusal.out)
 
+    def test_a_clone_that_never_saw_the_undone_overwrite(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'a', v: 1})")
+        self.replace("main", N="k,v\na,1\nb,2\n")
+        self.done("query", "G", "CREATE (:N {k: 'z', v: 0})")
+        self.done("clone", "G", "C", "--depth", "1")
+        self.done("undo", "G", "head~1")
+        self.done("query", "C", "MATCH (n {k: 'a'}) DELETE n")
+        for words in ("pull", "C"), ("push", "C", "--merge"):
+            refusal = self.run_program(*words)
+            self.assertEqual((refusal.code, "conflict divergent-replace" in refusal.out), (3, True), refusal.out)
+
+    def test_a_revert_of_an_overwrite_whose_rows_are_gone(self) -> None:
+        self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 2})")
+        self.replace("loader", N="k,v\na,1\nb,2\nc,3\n")
+        self.done("merge", "G", "loader", "--into", "editor")
+        self.done("query", "G", "MATCH (n) DELETE n", "--branch", "loader")
+        self.done("revert", "G", "--to", "head~2", "--branch", "loader")
+        self.edit("MATCH (n {k: 'b'}) DELETE n")
+        self.check("by a revert or by a load")
+        self.check([1], wins="editor")
+
     def test_both_sides_undo_an_overwrite(self) -> None:
         self.begin(NAMED, "CREATE (:N {k: 'a', v: 1}), (:N {k: 'b', v: 2})")
         self.replace("loader", N="k,v\na,1\nc,3\n")

@@ -5,7 +5,7 @@
  * | Commit that adds rows to the table        | Evidence                                            |
  * |-------------------------------------------|-----------------------------------------------------|
  * | a sync, or a load that also deleted rows  | certain: kind and counts outlive gc                 |
- * | a revert that also deleted rows           | possible if the history has such a load             |
+ * | a revert                                  | possible if the history has such a load, or a gap   |
  * | another load, whose record is retained    | certain if its change set has the entire table      |
  * | another load, whose record has expired    | possible if the table was empty at a base           |
  * | one that this graph has never seen        | what its merge lists (store/state/replacements.h)   |
@@ -35,6 +35,7 @@
 #include "store/log/horizon.h"
 #include "store/state/replacements.h"
 #include "store/state/trailer.h"
+#include "store/transfer/transfer.h"
 #include <string.h>
 
 typedef enum evidence { NONE, POSSIBLE, CERTAIN } evidence;
@@ -62,7 +63,7 @@ typedef struct search {
     bool ignores_syncs, ignores_reverts;
     bool has_doubtful_merge;  /* that may have brought a replacement of the table */
     bool has_doubtful_revert; /* that may have taken one back */
-    bool has_gaps;            /* gc has dropped the records of some commits */
+    bool has_gaps;            /* gc has dropped the records of some commits, or a clone has never received them */
 } search;
 
 static bool adds_rows(const st_commit *commit, uint64_t table)
@@ -121,7 +122,7 @@ static sluice_status judge_load(search *s, const st_record *record, const st_com
         return SLUICE_OK;
     const bool reverts = strcmp(commit->kind, "revert") == 0 && !s->ignores_reverts;
     s->synced = syncs;
-    s->has_doubtful_revert |= reverts && commit->deleted > 0;
+    s->has_doubtful_revert |= reverts;
     if (s->synced || (loads && commit->deleted > 0))
         s->found = CERTAIN;
     if (!loads || s->found == CERTAIN)
@@ -155,6 +156,7 @@ static sluice_status judge_replacing(search *s, const st_record *record, const s
     const st_replacement how = list.text ? st_replacements_find(list, s->table, s->ignores_syncs) : ST_MAYBE_REPLACED;
     const bool is_doubtful = commit->merged_count > 0 && how != ST_NOT_REPLACED && adds_rows(commit, s->table);
     s->has_doubtful_merge |= is_doubtful;
+    s->has_gaps |= st_commit_follows_gap(commit) && adds_rows(commit, s->table);
     if (!list.is_unseen || how == ST_NOT_REPLACED || (how == ST_MAYBE_REPLACED && !is_doubtful)) {
         st_changes changes = {0};
         const sluice_status status = judge_load(s, record, commit, index, &changes, err);
