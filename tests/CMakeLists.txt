@@ -46,7 +46,7 @@ if(TARGET sluice)
 endif()
 
 function(sluice_test area name) # COMMAND...
-  set(timeout 900)
+  set(timeout 1800) # for a hang; the longest tests take 750 s beside five others on two processors
   if(DEFINED ENV{SLUICE_LONG})
     set(timeout 7200)
   elseif(DEFINED ENV{UNSAMPLED})
