@@ -1,7 +1,7 @@
 #include "ops/field.h"
 #include "platform/check.h"
 #include "platform/digest.h"
-#include "platform/text.h"
+#include "platform/join.h"
 #include "store/value/quantity.h"
 #include <stdio.h>
 #include <string.h>
@@ -115,7 +115,7 @@ sluice_status op_parse_value(const op_field *field, const char *text, op_value *
 
 const char *op_member_name(const op_field *field, char name[OP_NAME_BYTES])
 {
-    pf_text_copy(name, OP_NAME_BYTES, field->name);
+    (void)PF_JOIN(name, OP_NAME_BYTES, field->name);
     for (char *dash = name; (dash = strchr(dash, '-'));)
         *dash = '_';
     return name;

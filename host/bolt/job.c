@@ -6,8 +6,8 @@
 #include "host/access/access.h"
 #include "host/bolt/session.h"
 #include "ops/cypher/statement.h"
+#include "platform/join.h"
 #include "platform/reason.h"
-#include "platform/text.h"
 
 /* ---- the earlier statements ---- */
 
@@ -36,7 +36,7 @@ static sluice_status finish_step(bolt_session *session, const st_node *summary)
     if (!mark) /* the text was ROLLBACK */
         return bolt_refuse(session, SLUICE_USAGE, NULL, "end a transaction with the driver's commit or rollback");
     if (at)
-        pf_text_copy(transaction->at, sizeof transaction->at, at);
+        (void)PF_JOIN(transaction->at, sizeof transaction->at, at);
     transaction->writes |= op_member(summary, "changes") != NULL;
     PF_TRY(log_member(session, ",\"mark\":", mark));
     PF_TRY(host_spool_add(&transaction->statements, "}", 1, &session->error));

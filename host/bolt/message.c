@@ -2,7 +2,7 @@
  * What the handlers of messages share (session.h): sending, refusing, and the names of databases.
  */
 #include "host/bolt/session.h"
-#include "platform/text.h"
+#include "platform/join.h"
 #include <stdio.h>
 
 #define CHUNK_MAX   UINT16_MAX
@@ -86,11 +86,7 @@ sluice_status bolt_choose_database(bolt_session *session, qy_value extra, bolt_d
 
 void bolt_format_database(const bolt_database *database, char ret_name[sizeof *database])
 {
-    const size_t length = pf_text_copy(ret_name, sizeof database->graph, database->graph);
-    if (!database->branch[0])
-        return;
-    ret_name[length] = '/';
-    pf_text_copy(ret_name + length + 1, sizeof database->branch, database->branch);
+    (void)PF_JOIN(ret_name, sizeof *database, database->graph, database->branch[0] ? "/" : "", database->branch);
 }
 
 void bolt_put_database(bolt_session *session, const bolt_database *database)

@@ -7,7 +7,7 @@
 #include "host/bolt/operator.h"
 #include "ops/cypher/statement.h"
 #include "platform/array.h"
-#include "platform/text.h"
+#include "platform/join.h"
 #include "query/value/parameters.h"
 
 #define MESSAGE_MAX    ((size_t)1 << 20) /* more fits no request */
@@ -298,7 +298,7 @@ static void put_counters(st_json *json, const st_node *counters)
         char name[64];
         if (counter->kind != ST_NODE_NUMBER || strcmp(counter->text, "0") == 0)
             continue;
-        pf_text_copy(name, sizeof name, counter->name ? counter->name : "");
+        (void)PF_JOIN(name, sizeof name, counter->name ? counter->name : "");
         for (char *separator; (separator = strchr(name, '_'));)
             *separator = '-';
         op_put_json(json, name, counter->text);

@@ -18,6 +18,7 @@
 #include "platform/failpoint.h"
 #include "platform/files/stream_record.h"
 #include "platform/files/user_file.h"
+#include "platform/join.h"
 #include "platform/linux/confine.h"
 #include "platform/process/heap.h"
 #include "platform/process/memory.h"
@@ -26,7 +27,6 @@
 #include "platform/s3/credential_agent.h"
 #include "platform/s3/s3.h"
 #include "platform/s3/store_failure.h"
-#include "platform/text.h"
 #include "shm/gate_table.h"
 #include "store/bucket/sharing.h"
 #include "store/graph/calls.h"
@@ -235,7 +235,7 @@ static void note_failure(work_state *worker, const sluice_error *error)
 {
     worker->answer.code = (uint32_t)error->code;
     worker->answer.of_store = pf_is_store_failure(error);
-    pf_text_copy(worker->answer.message, sizeof worker->answer.message, error->message);
+    (void)PF_JOIN(worker->answer.message, sizeof worker->answer.message, error->message);
 }
 
 /* A short result travels with the answer, so the supervisor and the client each wake up once. */
