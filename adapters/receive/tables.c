@@ -72,16 +72,13 @@ static sluice_status merge_blocks(table_plan *plan, sluice_error *err)
     char plan_stem[AD_STEM], stem[AD_STEM + 12];
     st_list list = {0};
     st_fold fold = {0};
-    st_row_mover *mover = NULL;
     sluice_status status;
     PF_TRY(begin_staging(plan, err));
     ad_commit_stem(plan->write, plan_stem);
     (void)snprintf(stem, sizeof stem, "%sr%x", plan_stem, (unsigned)plan->merged.count);
     PF_TRY(st_list_open(plan->write->graph, plan->sent.table, NULL, 0, &list, err));
     PF_GOTO(status, done, list_blocks(plan, &list, err));
-    PF_GOTO(status, done, st_row_mover_new(&list, plan->schema, &(st_merge_limits){0}, stem, &fold, &mover, err));
-    for (bool is_done = !mover; !is_done;)
-        PF_GOTO(status, done, st_row_mover_advance(mover, UINT64_MAX, &is_done, err));
+    PF_GOTO(status, done, st_fold_move_rows(&list, plan->schema, &(st_merge_limits){0}, stem, &fold, err));
     for (uint32_t i = 0; i < fold.made.add_count; i++) {
         st_item item = {0};
         status = st_add_copy(&fold.made.adds[i], &item.add, err);
@@ -93,7 +90,6 @@ static sluice_status merge_blocks(table_plan *plan, sluice_error *err)
     }
     status = receive_show_progress(plan->commit->job, err);
 done:
-    st_row_mover_free(mover);
     st_fold_free(&fold);
     st_list_free(&list);
     return status;

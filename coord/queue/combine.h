@@ -40,6 +40,12 @@
  *      offer. Its `since` is the member's last commit, which bounds the search of invariant 3. For invariant 4, the leader reads the
  *      watermark itself, unless it saw the offer before it chose its base, or stage G will confirm that its base is the head.
  *
+ * A group would wait for its leader's compaction, so the leader of a crowd assigns that to a busy member, as a *chore* in its reply.
+ * The member's next write stages the fold (coord/stages/compact.c) while the others commit, and has the result in its offer.
+ *  13. The fold is of the generation that acknowledged the member's last commit, so no other record can replace those that it read.
+ *  14. It is published with the member's commit or not at all, so invariant 2 covers it. Only the member removes its files, and only
+ *      once the log holds the outcome.
+ *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
  *
@@ -59,8 +65,10 @@ typedef struct co_guest {    /* a member's write, in the leader */
     uint32_t slot;
     uint64_t token, since;
     bool shares_context;
-    bool voidable; /* its epoch */
-    bool blocked;  /* by a reservation */
+    bool is_busy;   /* its offer is delegated */
+    co_chore chore; /* for its reply */
+    bool voidable;  /* its epoch */
+    bool blocked;   /* by a reservation */
     struct co_guest *next_spare;
 } co_guest;
 
@@ -71,10 +79,14 @@ typedef struct co_combiner { /* kept with the graph handle */
     uint32_t lone_rounds; /* led in a row without a member */
     uint32_t doubts;      /* signs in a row that the handle will not write again soon */
     int64_t returned_ns;
-    uint64_t context;            /* of this handle */
-    uint64_t last_generation;    /* of its last commit as a member */
-    pf_deadline delegates_until; /* zero unless its last write was such a commit */
-    bool stalled;                /* an offer timed out, in this round: */
+    uint64_t context;               /* of this handle */
+    uint64_t last_generation;       /* of its last commit as a member */
+    pf_deadline delegates_until;    /* zero unless its last write was such a commit */
+    co_chore chore;                 /* that a leader has assigned to this handle, */
+    pf_deadline chore_until;        /* if it writes again before then */
+    pf_buffer chore_result;         /* for the offer of the current write */
+    pf_deadline awaits_chore_until; /* that it has assigned */
+    bool stalled;                   /* an offer timed out, in this round: */
     uint32_t stalled_round;
     uint32_t expected;      /* offers in the last round that it led, whose owners may be about to post again */
     uint32_t impatient;     /* rounds in which it does not wait for them, since that was in vain */
@@ -107,6 +119,8 @@ void co_combine_leave(co_run *run);
 
 /* After the plan of a run that leads: plans the waiting offers, and the handle's companions, on the same base. */
 co_stage_fn co_combine_plan;
+/* co_group.assign. */
+bool co_guests_assign(co_run *run, const co_chore *chore);
 /* co_group.hold: declines all guests if their gates are busy or recovery is due. */
 void co_guests_hold(co_run *run);
 /* co_group.publish, for the guests that are still offered. */

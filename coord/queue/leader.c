@@ -22,6 +22,8 @@
 #define SWAP_GATHER_POLL_MS 1
 #define SWAP_PLAN_MS        500
 #define IMPATIENT_ROUNDS    8u
+#define STREAM_GUESTS       3u  /* busy ones, so that a group remains while one does a chore */
+#define CHORE_PATIENCE_MS   500 /* with a member that may have stopped writing */
 
 static_assert(CO_QUEUE_SLOTS <= CO_GROUP_MAX, "a full queue fits one generation");
 
@@ -118,13 +120,13 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
 }
 
 /* False if it is to be declined. The owner of an outdated one waits to lead, since alone it would compete for the swap. */
-static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *offer)
+static bool plan_offer(co_run *run, uint32_t slot, const co_queue_offer *offer)
 {
     const co_request request = {.operation = offer->operation,
                                 .operation_given = offer->operation_given != 0,
                                 .request = offer->request,
                                 .actor = offer->actor,
-                                .message = offer->has_message ? offer->message : NULL,
+                                .message = co_offer_message(offer),
                                 .text = offer->text,
                                 .text_length = offer->length};
     bool is_outdated = false;
@@ -138,6 +140,11 @@ static bool plan_offer(const co_run *run, uint32_t slot, const co_queue_offer *o
     guest->since = offer->since;
     guest->voidable = offer->voidable != 0;
     guest->shares_context = offer->context == co_combiner_of(run)->context;
+    guest->is_busy = offer->is_delegated != 0;
+    if (offer->chore_size > 0) {
+        co_run_adopt_fold(run, &guest->run, co_offer_chore(offer), offer->chore_size);
+        co_combiner_of(run)->awaits_chore_until = PF_AT_ONCE;
+    }
     return true;
 }
 
@@ -194,7 +201,7 @@ static bool accepts_delegation(const co_run *run, const co_queue_offer *offer)
     return offer->context == co_combiner_of(run)->context && !is_old;
 }
 
-static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
+static void plan_slot(co_run *run, uint32_t slot, size_t *bytes)
 {
     co_queue *queue = &co_combiner_of(run)->queue;
     co_queue_offer *offer = &co_combiner_of(run)->offer;
@@ -216,7 +223,7 @@ static void plan_slot(const co_run *run, uint32_t slot, size_t *bytes)
 }
 
 /* Plans the oldest deferred offers, and marks all as visited. Returns their number. */
-static uint32_t plan_deferred(const co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
+static uint32_t plan_deferred(co_run *run, bool visited[CO_QUEUE_SLOTS], size_t *bytes)
 {
     co_combiner *combiner = co_combiner_of(run);
     uint32_t slots[CO_QUEUE_SLOTS], count = 0;
@@ -300,6 +307,10 @@ static void plan_guests(co_run *run)
         gather_for_swap(run, contended, visited, &bytes);
     else
         gather_for_flush(run, contended, visited, &bytes);
+    uint32_t busy = 0;
+    for (uint32_t i = 0; i < run->group->guest_count; i++)
+        busy += guest_at(co_combiner_of(run), i)->is_busy;
+    run->group->is_stream = busy >= STREAM_GUESTS;
     plan_companions(run);
 }
 
@@ -327,6 +338,24 @@ sluice_status co_combine_plan(co_run *run, sluice_error *err)
     if (!run->queued_since && !is_alone)
         run->queued_since = st_snapshot_view(run->write.base)->generation;
     return SLUICE_OK;
+}
+
+/* The lowest slot is chosen, so that mostly one member follows the log. */
+bool co_guests_assign(co_run *run, const co_chore *chore)
+{
+    const co_combiner *combiner = co_combiner_of(run);
+    co_guest *chosen = NULL;
+    if (!pf_deadline_passed(combiner->awaits_chore_until))
+        return true;
+    for (uint32_t i = 0; i < combiner->group.guest_count && combiner->group.is_stream; i++) {
+        co_guest *guest = guest_at(combiner, i);
+        if (guest->is_busy && (!chosen || guest->slot < chosen->slot))
+            chosen = guest;
+    }
+    if (!chosen)
+        return false;
+    chosen->chore = *chore;
+    return true;
 }
 
 typedef struct guest_needs {
@@ -389,15 +418,21 @@ void co_guests_hold(co_run *run)
     free(needs.tables.items);
 }
 
-static void acknowledge(co_queue *queue, const co_guest *guest, const co_answer *answer)
+static void acknowledge(co_combiner *combiner, const co_guest *guest, const co_answer *answer)
 {
+    co_queue *queue = &combiner->queue;
     const st_commit *commit = &guest->run.write.delta.commit;
     const co_note *note = &guest->run.write.note;
     PF_ASSERT(answer->outcome == ST_APPEND_ACKNOWLEDGED && answer->generation > 0); /* queue invariant 1 */
     if (note->length > 0 && co_queue_write_note(queue, guest->slot, guest->token, note, NULL) != SLUICE_OK)
         return; /* it stays declined, and finds its commit in the log */
+    if (guest->chore.table)
+        combiner->awaits_chore_until = pf_deadline_in_ms(CHORE_PATIENCE_MS);
     co_queue_set_reply(queue, guest->slot,
                        (co_queue_reply){.token = guest->token,
+                                        .took_fold = guest->run.write.delta.folded > 0,
+                                        .chore_table = guest->chore.table,
+                                        .chore_merges = guest->chore.merges,
                                         .has_note = note->length > 0,
                                         .shares_context = guest->shares_context,
                                         .generation = answer->generation,
@@ -455,7 +490,7 @@ static void answer_guests(co_combiner *combiner, const co_member *members, uint3
         if (guest->companion)
             answer_companion(guest, answer);
         else if (answer->tried && answer->outcome == ST_APPEND_ACKNOWLEDGED)
-            acknowledge(&combiner->queue, guest, answer);
+            acknowledge(combiner, guest, answer);
         else if (is_sound && answer->finding == CO_MET)
             co_queue_defer(&combiner->queue, guest->slot, guest->token, guest->since); /* queue invariant 6 */
         else if (is_sound && (answer->finding == CO_FAR || answer->finding == CO_MOVED || (member->again && retries)))

@@ -2,6 +2,7 @@
  * Joining the commit queue, waiting in it, and becoming its leader (coord/queue/combine.h). The times and counts here
  * affect only speed.
  */
+#include "coord/base/events.h"
 #include "coord/queue/combine.h"
 #include "coord/stages/commit_outcome.h"
 #include "coord/stages/outcome.h"
@@ -37,7 +38,6 @@ static void release_combiner(void *data)
 {
     co_combiner *combiner = data;
     co_queue_close(&combiner->queue);
-    co_ripening_drop(&combiner->group.ripening);
     co_guests_free_spares(combiner);
     free(combiner);
 }
@@ -45,13 +45,13 @@ static void release_combiner(void *data)
 static void detach(co_combiner *combiner)
 {
     co_queue_close(&combiner->queue);
-    co_ripening_drop(&combiner->group.ripening);
     co_guests_free_spares(combiner);
     combiner->incarnation = 0;
     combiner->lone_rounds = 0;
     combiner->doubts = LEASE_MISSES_MAX; /* a command that writes once must not leave a lease behind */
     combiner->stalled = false;
-    combiner->delegates_until = PF_AT_ONCE;
+    combiner->delegates_until = combiner->awaits_chore_until = PF_AT_ONCE;
+    combiner->chore = (co_chore){0};
 }
 
 /* The queue takes requests of up to CO_QUEUE_TEXT_MAX bytes without if_head, and only in the optimistic mode. */
@@ -78,6 +78,23 @@ static sluice_status find_since(co_run *run, uint64_t *ret_since, sluice_error *
                : SLUICE_OK;
 }
 
+/* The result of a chore is left out if it does not fit. */
+static void fill_text(co_queue_offer *offer, const char *text, size_t length, const char *message,
+                      const pf_buffer *chore_result)
+{
+    offer->length = (uint32_t)length;
+    memcpy(offer->text, text, length);
+    if (message) {
+        offer->message_size = (uint16_t)(strlen(message) + 1);
+        memcpy(offer->text + length, message, offer->message_size);
+    }
+    const size_t used = length + offer->message_size;
+    if (chore_result->length > 0 && chore_result->length <= sizeof offer->text - used) {
+        offer->chore_size = chore_result->length;
+        memcpy(offer->text + used, chore_result->data, chore_result->length);
+    }
+}
+
 static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
 {
     const co_request *request = &run->request;
@@ -86,27 +103,24 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     size_t length = request->text_length;
     if (st_is_bucket(run->volume) && run->adapter->rehearse)
         PF_TRY(run->adapter->rehearse(run->context, &run->write, &text, &length, err));
-    if (length > sizeof offer->text)
+    if (length > CO_QUEUE_TEXT_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "the request does not fit the commit queue");
     memset(offer, 0, offsetof(co_queue_offer, text));
     offer->context = combiner->context;
     offer->is_delegated = run->is_delegated;
     offer->since = combiner->last_generation;
-    if (!run->is_delegated) {
+    if (!run->is_delegated)
         PF_TRY(pf_volume_check_identity(run->volume, err));
+    if (!run->is_delegated || combiner->chore_result.length > 0) /* the last commit is old after a chore */
         PF_TRY(find_since(run, &offer->since, err));
-    }
     offer->operation = request->operation;
     offer->operation_given = request->operation_given;
     offer->epoch = run->write.executor->epoch;
     offer->voidable = !run->write.executor->own_epoch;
     offer->request = request->request;
-    offer->has_message = request->message != NULL;
-    offer->length = (uint32_t)length;
     (void)PF_JOIN(offer->kind, sizeof offer->kind, run->adapter->kind);
     (void)PF_JOIN(offer->actor, sizeof offer->actor, request->actor ? request->actor : "cli");
-    (void)PF_JOIN(offer->message, sizeof offer->message, request->message ? request->message : "");
-    memcpy(offer->text, text, length);
+    fill_text(offer, text, length, request->message, &combiner->chore_result);
     PF_TRY(co_queue_post(&combiner->queue, offer, err));
     return combiner->queue.token ? PF_FAILPOINT(PUBLISH_AFTER_LINE, err) : SLUICE_OK;
 }
@@ -201,6 +215,8 @@ static void accept_reply(co_run *run, co_queue *queue, const co_queue_reply *rep
                                 .updated = reply->updated,
                                 .deleted = reply->deleted,
                                 .note = co_queue_own_note(queue)};
+    if (reply->took_fold)
+        run->compaction.attempt.litter = false;
     pf_tally_add(PF_TALLY_COMMITS, 1);
     run->done = run->was_served = true;
 }
@@ -209,10 +225,27 @@ static void accept_reply(co_run *run, co_queue *queue, const co_queue_reply *rep
 static void note_service(const co_run *run, co_combiner *combiner, const co_queue_reply *reply)
 {
     combiner->last_generation = reply->generation;
+    combiner->chore = (co_chore){reply->chore_table, reply->chore_merges != 0};
+    if (reply->chore_table)
+        combiner->chore_until = pf_deadline_in_ms(DELEGATION_MS);
     if (!reply->shares_context)
         combiner->delegates_until = PF_AT_ONCE;
     else if (!run->is_delegated)
         combiner->delegates_until = pf_deadline_in_ms(pf_test_switch("SLUICE_TEST_CLEARANCE_MS", DELEGATION_MS));
+}
+
+/* A chore that fails is only logged. The leader compacts the table once that is overdue, and reports a lasting fault. */
+static void do_chore(co_run *run, co_combiner *combiner)
+{
+    const co_chore chore = combiner->chore;
+    combiner->chore = (co_chore){0};
+    if (!chore.table || pf_deadline_passed(combiner->chore_until))
+        return;
+    const sluice_status status = co_run_do_chore(run, &chore, combiner->last_generation, &combiner->chore_result, NULL);
+    if (status == SLUICE_OK)
+        return;
+    pf_buffer_free(&combiner->chore_result);
+    co_event_compaction_skipped(run->write.graph, &run->request, status);
 }
 
 uint64_t co_combine_context(pf_volume *volume)
@@ -285,7 +318,9 @@ static void resign(co_run *run)
     co_combiner *combiner = co_combiner_of(run);
     PF_ASSERT(!combiner->queue.token); /* a leader has no offer of its own */
     run->group = NULL;
-    combiner->lone_rounds = combiner->queue.reply_count > 0 ? 0 : combiner->lone_rounds + 1;
+    /* A chore can keep other members from their processor for several rounds. */
+    const bool has_members = combiner->queue.reply_count > 0 || !pf_deadline_passed(combiner->awaits_chore_until);
+    combiner->lone_rounds = has_members ? 0 : combiner->lone_rounds + 1;
     if (run->write.executor->gates)
         note_prospect(combiner, combiner->group.guest_count >= CROWD);
     const uint32_t woken = combiner->group.guest_count;
@@ -314,6 +349,7 @@ static void resign_after_swap(co_run *run)
 static void lead(co_run *run, co_combiner *combiner)
 {
     PF_ASSERT(combiner->group.guest_count == 0);
+    combiner->group.assign = co_guests_assign;
     combiner->group.hold = co_guests_hold;
     combiner->group.publish = co_guests_publish;
     combiner->group.settle = co_guests_settle;
@@ -346,7 +382,9 @@ sluice_status co_combine_enter(co_run *run, sluice_error *err)
     if (!run->write.executor->gates && !run->queued_since)
         note_prospect(combiner, pf_monotonic_ns() - combiner->returned_ns <= QUICK_RETURN_NS);
     co_run_leave_admission(run); /* of an earlier pass */
+    do_chore(run, combiner);
     const sluice_status waited = wait_in_queue(run, combiner, &leads, NULL);
+    pf_buffer_free(&combiner->chore_result);
     bool posted = combiner->queue.token != 0;
     const co_queue_reply *reply = co_queue_own_reply(&combiner->queue);
     if (reply && reply->generation) {

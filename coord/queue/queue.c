@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VERSION        5u /* a leader declines offers of any other version */
+#define VERSION        6u /* a leader declines offers of any other version */
 #define BLOCK          PF_MEMORY_BLOCK
 #define PATH_ROOM      96u
-#define FIRST_READ     2048u                /* holds most offers */
+#define FIRST_READ     512u                 /* holds most offers */
 #define KEPT_SLOTS     (CO_QUEUE_SLOTS / 2) /* so that idle handles never have them all */
 #define CROWDED_ROUNDS 256u                 /* after a member has found no slot, in which no slot is kept */
 
@@ -184,7 +184,7 @@ static bool is_intact(const void *message, size_t length)
 
 static size_t offer_size(const co_queue_offer *offer)
 {
-    return offsetof(co_queue_offer, text) + offer->length;
+    return offsetof(co_queue_offer, text) + offer->length + offer->message_size + offer->chore_size;
 }
 
 /* ---- members ---- */
@@ -302,14 +302,17 @@ bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer)
     uint64_t offset = BLOCK * (slot + 1);
     if (pf_file_memory_read(&queue->memory, offset, ret_offer, FIRST_READ, NULL) != SLUICE_OK ||
         ret_offer->version != VERSION || ret_offer->token != queue->board.tokens[slot] ||
-        ret_offer->length > CO_QUEUE_TEXT_MAX)
+        ret_offer->length > CO_QUEUE_TEXT_MAX || ret_offer->chore_size > sizeof ret_offer->text)
         return false;
-    size_t size = offer_size(ret_offer);
+    const size_t size = offer_size(ret_offer);
+    if (size > sizeof *ret_offer)
+        return false;
     if (size > FIRST_READ && pf_file_memory_read(&queue->memory, offset + FIRST_READ, (uint8_t *)ret_offer + FIRST_READ,
                                                  size - FIRST_READ, NULL) != SLUICE_OK)
         return false;
+    const char *message = co_offer_message(ret_offer);
     return is_intact(ret_offer, size) && ret_offer->kind[sizeof ret_offer->kind - 1] == '\0' &&
-           ret_offer->actor[ST_ACTOR_MAX - 1] == '\0' && ret_offer->message[ST_MESSAGE_MAX] == '\0';
+           ret_offer->actor[ST_ACTOR_MAX - 1] == '\0' && (!message || message[ret_offer->message_size - 1] == '\0');
 }
 
 bool co_queue_is_offered(co_queue *queue, uint64_t token)

@@ -28,29 +28,44 @@
 #define CO_QUEUE_TEXT_MAX CO_SMALL_TEXT_MAX
 
 typedef struct co_queue_offer {
-    pf_xxh128 check; /* of what follows, through the last byte of the text */
+    pf_xxh128 check; /* of what follows, through the last used byte of `text` */
     uint64_t token;
     uint64_t since; /* the durable watermark before the offer was posted; if delegated, an earlier one */
     pf_id operation, epoch;
     pf_sha256 request;
     uint32_t version, length;
-    uint16_t operation_given, has_message;
+    uint16_t operation_given;
+    uint16_t message_size; /* with its terminator; 0: none */
     uint16_t voidable;     /* the epoch is a region's */
     uint16_t is_delegated; /* queue invariant 12 */
     uint64_t context;      /* a hash of the member's path to the graph, and of the host that it acts for */
-    char kind[16], actor[ST_ACTOR_MAX], message[ST_MESSAGE_MAX + 8];
-    char text[CO_QUEUE_TEXT_MAX];
+    char kind[16], actor[ST_ACTOR_MAX];
+    uint64_t chore_size;                               /* of the result of a chore; 0: none */
+    char text[CO_QUEUE_TEXT_MAX + ST_MESSAGE_MAX + 8]; /* the request's `length` bytes, the message, and that result */
 } co_queue_offer;
+
+static inline const char *co_offer_message(const co_queue_offer *offer)
+{
+    return offer->message_size > 0 ? offer->text + offer->length : NULL;
+}
+
+static inline const char *co_offer_chore(const co_queue_offer *offer)
+{
+    return offer->text + offer->length + offer->message_size;
+}
 
 #define CO_QUEUE_IN_FLIGHT 1u /* a swap that may hold the offer can still land */
 
 typedef struct co_queue_reply {
     pf_xxh128 check; /* of what follows */
     uint64_t token;
-    uint64_t generation;     /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
-    uint32_t index;          /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
-    uint16_t has_note;       /* written before the reply, in a place of its own */
-    uint16_t shares_context; /* the leader's context is the offer's */
+    uint64_t generation;    /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
+    uint32_t index;         /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
+    uint8_t has_note;       /* written before the reply, in a place of its own */
+    uint8_t shares_context; /* the leader's context is the offer's */
+    uint8_t took_fold;      /* the generation has the result of the offer's chore */
+    uint8_t chore_merges;
+    uint64_t chore_table; /* a co_chore for the member's next write; 0: none */
     pf_id commit;
     int64_t time_us;
     uint64_t inserted, updated, deleted;

@@ -7,17 +7,16 @@
  * A fold is no part of the delta, and stage G drops one that no longer fits or whose files are gone. So a write without
  * an attempt stages its folds under a bare id, which nothing protects from gc.
  *
- * A fold takes milliseconds of encoding and some six syncs, and a whole group would wait for them. So the leader of a
- * crowd lets it *ripen*: each round stages one slice, then each round makes one sync, and the round after the last one
- * carries the fold. One table ripens at a time, and a table that is overdue is folded at once.
+ * A fold takes milliseconds of encoding and some six syncs, and a whole group would wait for them. So the leader of a crowd
+ * leaves it to a member, as a *chore* (coord/queue/combine.h). A table that is overdue is folded at once.
  *
- * Crash rule: a fold reaches a delta only when all its files and their names are synced. Until then they are litter.
+ * Crash rule: a fold reaches a delta or an offer only when all its files and their names are synced. Until a generation takes it,
+ * they are litter.
  */
 #include "coord/base/events.h"
 #include "coord/stages/preserve.h"
 #include "platform/array.h"
 #include "platform/check.h"
-#include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
 #include "store/graph/random_ids.h"
 #include "store/schema/grow.h"
@@ -28,9 +27,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CROWD        3u  /* guests */
-#define SLICE_EFFORT 32u /* for each writer of the round, which makes it a third longer */
-#define STEM_BYTES   56
+#define STEM_BYTES 56
 
 /* Has somebody folded the table since the base was pinned? Then another fold upon that base would be dropped. */
 static bool was_folded(const co_run *run, uint64_t table)
@@ -137,74 +134,67 @@ static sluice_status add_folds(co_run *run, st_delta *delta, uint64_t other, slu
     return status;
 }
 
-/* ---- ripening ---- */
-
-void co_ripening_drop(co_ripening *ripening)
+/* The crash rule of store/fragment/table_files.h. */
+static sluice_status secure_directories(const co_run *run, uint64_t table, sluice_error *err)
 {
-    st_folding_free(ripening->folding);
-    pf_postponed_end(&ripening->syncs, true);
-    *ripening = (co_ripening){0};
+    const st_table_entry *entry = st_view_table(st_snapshot_view(run->write.base), table);
+    return table < ST_RANDOM_ID_FIRST || (entry && entry->page_count > 0)
+               ? SLUICE_OK
+               : st_table_make_folders(run->volume, table, err);
 }
 
-/* Only folds under a bare id can pass from one run to the next. */
-static bool has_no_attempt(const co_run *run)
-{
-    return !run->write.attempt && !run->target.lease && pf_id_is_nil(&run->compaction.attempt.id);
-}
+/* ---- chores ---- */
 
-static sluice_status start_ripening(co_run *run, uint64_t table, bool merge, sluice_error *err)
+/* The result is the schema's identity, followed by the fold. */
+static sluice_status stage_chore(co_run *run, const co_chore *chore, pf_buffer *result, sluice_error *err)
 {
-    co_ripening *ripening = &run->group->ripening;
+    const st_view *base = st_snapshot_view(run->write.base);
+    co_attempt *attempt = &run->compaction.attempt;
     char stem[STEM_BYTES];
-    PF_ASSERT(!ripening->folding && ripening->syncs.count == 0);
-    ripening->attempt = bare_attempt(run);
-    name_stem(run, &ripening->attempt, stem);
-    return st_folding_new(run->write.graph, st_snapshot_view(run->write.base), table, merge, stem, &ripening->folding,
-                          err);
-}
-
-static sluice_status stage_slice(co_run *run, co_ripening *ripening, sluice_error *err)
-{
-    PF_ERROR(cause);
-    pf_postpone_syncs(run->volume, &ripening->syncs);
-    sluice_status status =
-        st_folding_advance(ripening->folding, (uint64_t)SLICE_EFFORT * (run->group->guest_count + 1), &cause);
-    pf_postpone_syncs(run->volume, NULL);
-    if (status == SLUICE_NOT_FOUND || status == SLUICE_CORRUPT || co_is_shortage(status)) {
-        co_ripening_drop(ripening); /* gc may have been faster; a lasting fault is reported once the table is overdue */
-        return SLUICE_OK;
-    }
-    if (status != SLUICE_OK && err)
-        *err = cause;
+    st_fold fold = {0};
+    sluice_status status;
+    *attempt = bare_attempt(run);
+    attempt->since = base->generation;
+    attempt->litter = true;
+    name_stem(run, attempt, stem);
+    PF_TRY(st_fold_stage(run->write.graph, base, chore->table, chore->merges, stem, &fold, err));
+    PF_GOTO(status, done, secure_directories(run, chore->table, err));
+    PF_GOTO(status, done, pf_buffer_append(result, &base->schema_identity, sizeof base->schema_identity, err));
+    status = st_fold_encode(&fold, result, err);
+done:
+    st_fold_free(&fold);
     return status;
 }
 
-/* Adds the fold to the run's delta, or drops it if this run cannot have it. */
-static sluice_status carry(co_run *run, co_ripening *ripening, sluice_error *err)
+sluice_status co_run_do_chore(co_run *run, const co_chore *chore, uint64_t generation, pf_buffer *result,
+                              sluice_error *err)
 {
-    st_delta *own = &run->write.delta;
-    PF_ASSERT(own->fold_count == 0 && !own->folds);
-    PF_TRY(PF_RESIZE(own->folds, 1, err));
-    own->folds[0] = st_folding_take(ripening->folding);
-    if (has_no_attempt(run) && (!own->folds[0].merged || take_table(run, own->folds[0].table))) {
-        own->fold_count = run->compaction.staged = 1;
-        run->compaction.attempt = ripening->attempt;
-        run->compaction.attempt.litter = run->compaction.only_this_plan = true;
-        pf_postponed_end(&ripening->syncs, false);
-    } else {
-        st_fold_free(&own->folds[0]);
-    }
-    co_ripening_drop(ripening);
-    return SLUICE_OK;
+    const st_reach place = {run->incarnation, generation, ST_INDEX_LAST};
+    PF_ASSERT(!run->write.base);
+    if (run->write.attempt || run->target.lease || !pf_id_is_nil(&run->compaction.attempt.id))
+        return SLUICE_OK; /* only files under a new bare id can be told from those of the write */
+    PF_TRY(st_snapshot_open_commit(run->write.graph, &place, &run->write.base, err));
+    const sluice_status status = stage_chore(run, chore, result, err);
+    st_snapshot_close(run->write.base);
+    run->write.base = NULL;
+    return status;
 }
 
-static sluice_status ripen(co_run *run, co_ripening *ripening, sluice_error *err)
+/* The member held no compaction lock. If optimize has finished since, stage G finds its edit and drops a fold that merged. */
+void co_run_adopt_fold(co_run *leader, co_run *guest, const void *result, size_t length)
 {
-    if (!st_folding_is_done(ripening->folding))
-        return stage_slice(run, ripening, err);
-    if (ripening->syncs.synced < ripening->syncs.count && !PF_SABOTAGE(fold_not_ripened))
-        return pf_postponed_sync(&ripening->syncs, err);
-    return carry(run, ripening, err);
+    const pf_sha256 *schema = &st_snapshot_view(leader->write.base)->schema_identity;
+    st_delta *delta = &guest->write.delta;
+    PF_ASSERT(delta->fold_count == 0);
+    if (length < sizeof *schema || memcmp(result, schema, sizeof *schema) != 0 ||
+        PF_RESIZE(delta->folds, 1, NULL) != SLUICE_OK)
+        return;
+    st_fold *fold = delta->folds;
+    if (st_fold_decode((const char *)result + sizeof *schema, length - sizeof *schema, fold, NULL) == SLUICE_OK &&
+        (!fold->merged || take_table(leader, fold->table)))
+        delta->fold_count = 1;
+    else
+        st_fold_free(fold);
 }
 
 /* ---- the stage ---- */
@@ -222,14 +212,15 @@ static sluice_status fold_ledger(co_run *run, st_delta *all, sluice_error *err)
     return add_folds(run, all, ST_LEDGER_TABLE, err);
 }
 
-/* `all` has the edits of the run and its guests, and receives the folds that are not left to ripen. */
+/* `all` has the edits of the run and its guests, and receives the folds that are not left to a member. */
 static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
 {
     uint64_t table = 0;
     bool merge = false;
     const st_table_entry *expired = NULL;
-    st_fold_need need =
-        st_delta_fold_need(run->write.graph, st_snapshot_view(run->write.base), all, take_table, run, &table, &merge);
+    const bool is_stream = run->group && run->group->is_stream;
+    st_fold_need need = st_delta_fold_need(run->write.graph, st_snapshot_view(run->write.base), all, is_stream,
+                                           take_table, run, &table, &merge);
     if (need == ST_FOLD_NOT_DUE && !run->request.creates)
         PF_TRY(
             st_find_expired_edits(run->write.graph, run->log, st_snapshot_view(run->write.base), all, &expired, err));
@@ -240,8 +231,8 @@ static sluice_status compact(co_run *run, st_delta *all, sluice_error *err)
     }
     if (need == ST_FOLD_NOT_DUE)
         return fold_ledger(run, all, err);
-    if (need == ST_FOLD_CAN_WAIT && run->group && run->group->guest_count >= CROWD && has_no_attempt(run))
-        return start_ripening(run, table, merge, err);
+    if (need == ST_FOLD_CAN_WAIT && run->group && run->group->assign(run, &(co_chore){table, merge}))
+        return SLUICE_OK;
     return add_folds(run, all, expired ? expired->id : 0, err);
 }
 
@@ -252,15 +243,9 @@ static sluice_status add_compaction(co_run *run, sluice_error *err)
     run->compaction.planned = own->fold_count;
     if (!run->group)
         return compact(run, own, err);
-    co_ripening *ripening = &run->group->ripening;
-    if (ripening->folding && !st_folding_applies(ripening->folding, st_snapshot_view(run->write.base)))
-        co_ripening_drop(ripening);
-    if (ripening->folding) {
-        sluice_status status = ripen(run, ripening, err);
-        if (status != SLUICE_OK) /* a failed sync is never repeated */
-            co_ripening_drop(ripening);
-        return status;
-    }
+    for (uint32_t i = 0; i < run->group->guest_count; i++)
+        if (run->group->guests[i]->write.delta.fold_count > 0)
+            return SLUICE_OK;
     /* With shallow copies of the edits. */
     st_delta all = {.edit_count = own->edit_count, .in_rows = own->in_rows};
     for (uint32_t i = 0; i < run->group->guest_count; i++)
@@ -282,15 +267,6 @@ static sluice_status note_file(void *found, const char *path, sluice_error *err)
     (void)path, (void)err;
     *(bool *)found = true;
     return SLUICE_OK;
-}
-
-/* The crash rule of store/fragment/table_files.h. */
-static sluice_status secure_directories(const co_run *run, uint64_t table, sluice_error *err)
-{
-    const st_table_entry *entry = st_view_table(st_snapshot_view(run->write.base), table);
-    return table < ST_RANDOM_ID_FIRST || (entry && entry->page_count > 0)
-               ? SLUICE_OK
-               : st_table_make_folders(run->volume, table, err);
 }
 
 sluice_status co_run_compact(co_run *run, sluice_error *err)

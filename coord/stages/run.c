@@ -193,6 +193,7 @@ void co_run_leave_turn(co_run *run)
 
 void co_run_drop_folds(co_run *run)
 {
+    PF_ASSERT(!run->group); /* the fold of a guest may rely on the locks */
     if (run->compaction.unpublished)
         co_run_note_litter(run);
     while (run->write.delta.fold_count > run->compaction.planned)

@@ -13,7 +13,6 @@
 #include "coord/intent/intent.h"
 #include "coord/stages/step.h"
 #include "platform/array.h"
-#include "platform/volume/postponed.h"
 
 #define CO_SMALL_TEXT_MAX  14336u
 #define CO_COMPACTIONS_MAX 32u
@@ -46,14 +45,10 @@ typedef struct co_target {
     const struct co_target *inner;              /* that it wraps, or NULL */
 } co_target;
 
-/* A fold that a leader stages and syncs, a little in each round (coord/stages/compact.c). */
-typedef struct co_ripening {
-    struct st_folding *folding; /* NULL: none */
-    co_attempt attempt;
-    pf_postponed syncs;
-} co_ripening;
-/* Frees it and removes its files. Safe on a zeroed one. */
-void co_ripening_drop(co_ripening *ripening);
+typedef struct co_chore { /* a compaction that a leader leaves to a member (coord/stages/compact.c) */
+    uint64_t table;       /* 0: none */
+    bool merges;
+} co_chore;
 
 typedef enum co_swap_outcome {
     CO_SWAP_WON,
@@ -67,7 +62,9 @@ struct co_member;
 typedef struct co_group {
     co_run *guests[CO_GROUP_MAX];
     uint32_t guest_count;
-    co_ripening ripening; /* outlasts the run */
+    bool is_stream; /* B: several of the guests commit without a pause */
+    /* B: true if a member compacts this table, or another one first. */
+    bool (*assign)(co_run *run, const co_chore *chore);
     /* G, before the publish lock: tries the gates of the guests. */
     void (*hold)(co_run *run);
     /* G, under it: co_publish_members for `own` and the guests. */
@@ -200,6 +197,12 @@ void co_stage_finalize(co_run *run);             /* H: finalize.c */
 sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err);
 /* compact.c: adds incremental compaction to the plan, for its tables and those of its guests. */
 co_stage_fn co_run_compact;
+/* compact.c: for a member without a plan. Stages the chore's fold upon an acknowledged generation, and appends it as
+ * co_run_adopt_fold takes it; a run that stages files of its own appends nothing. The run removes the files when it closes, unless a generation names them. */
+sluice_status co_run_do_chore(co_run *run, const co_chore *chore, uint64_t generation, pf_buffer *result,
+                              sluice_error *err);
+/* compact.c: adds such a fold to the plan of a guest, unless it is outdated or damaged. */
+void co_run_adopt_fold(co_run *leader, co_run *guest, const void *result, size_t length);
 /* revalidate.c: acts on run->finding. */
 co_stage_fn co_run_judge;
 /* arm.c: applies the effects that precede the commit, and confirms the intent. */

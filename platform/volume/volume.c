@@ -7,7 +7,6 @@
  */
 #include "platform/join.h"
 #include "platform/volume/donor.h"
-#include "platform/volume/postponed.h"
 #include "platform/volume/volume_impl.h"
 
 #include "platform/check.h"
@@ -298,8 +297,6 @@ sluice_status pf_remove_folder(pf_volume *volume, const char *path, sluice_error
 sluice_status pf_sync_dir(pf_volume *volume, const char *path, sluice_error *err)
 {
     PF_TRY(check_folder_path(&path, err));
-    if (pf_postpone(volume, path, true))
-        return SLUICE_OK;
     PF_ASSERT(!pf_flushes_are_banned);
     PF_TRY(begin_change(volume, &volume->counters.directory_syncs, err));
     PF_TRY(PF_FAILPOINT(VOLUME_SYNC_DIR, err));
@@ -471,8 +468,6 @@ sluice_status pf_sync(pf_file *file, sluice_error *err)
 {
     sluice_status status;
 
-    if (!file->abandoned && pf_postpone(file->volume, file->path, false))
-        return SLUICE_OK;
     PF_ASSERT(!pf_flushes_are_banned);
     PF_TRY(begin_file_change(file, &file->volume->counters.file_syncs, err));
     int64_t clock = pf_tally_clock();

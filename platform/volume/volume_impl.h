@@ -84,8 +84,7 @@ struct pf_volume { /* first member of each implementation's own */
     pf_volume *local; /* of a volume on an object store: the one that holds its descriptors; else NULL */
     pf_file *unparked[PF_UNPARKED_MAX];
     uint32_t unparked_count;
-    struct pf_postponed *postponed; /* platform/volume/postponed.h; NULL: syncs are made at once */
-    const struct pf_donor *donor;   /* platform/volume/donor.h; NULL: none */
+    const struct pf_donor *donor; /* platform/volume/donor.h; NULL: none */
 };
 
 typedef struct pf_held_lock {

@@ -107,159 +107,88 @@ static st_merge_limits limit_merges(st_graph *graph, const st_view *view, uint64
 
 /* ---- staging ---- */
 
-struct st_folding {
-    enum { APPLYING, MOVING, WRITING, DONE } phase;
+typedef struct staging { /* a fold that is being made */
     st_fold fold;
     st_list list;
-    st_schema *schema;
-    pf_sha256 schema_identity;
+    const st_schema *schema;
     st_merge_limits limits;
-    char stem[64];
-    uint32_t place, generation; /* the next to apply; the second counts within a range */
-    st_row_mover *mover;
+    const char *stem;
     const st_bound_edit *own; /* NULL, or the edit that follows the published ones */
-};
+} staging;
 
-void st_folding_free(st_folding *folding)
+static void end_staging(staging *work)
 {
-    if (!folding)
-        return;
-    st_row_mover_free(folding->mover);
-    st_list_free(&folding->list);
-    st_fold_free(&folding->fold);
-    st_schema_free(folding->schema);
-    free(folding);
+    st_list_free(&work->list);
+    st_fold_free(&work->fold);
 }
 
-sluice_status st_folding_new(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
-                             st_folding **ret_folding, sluice_error *err)
+/* It borrows the view and the stem. After a failure there is nothing to free. */
+static sluice_status begin_staging(st_graph *graph, const st_view *view, uint64_t table, const char *stem,
+                                   staging *ret_work, sluice_error *err)
 {
     const st_table_entry *entry = st_view_table(view, table);
     if (!entry)
         return pf_fail(err, SLUICE_NOT_FOUND, "there is no table %llu", (unsigned long long)table);
-    st_folding *folding = malloc(sizeof *folding);
-    if (!folding)
-        return pf_fail_memory(err);
-    *folding = (st_folding){.fold = {.table = table,
-                                     .base = copy_items(entry->pages, entry->page_count, sizeof(*entry->pages)),
-                                     .base_count = entry->page_count,
-                                     .edits = copy_items(entry->edits, entry->edit_count, sizeof(*entry->edits)),
-                                     .edit_count = entry->edit_count},
-                            .schema = st_schema_share(view->schema),
-                            .schema_identity = view->schema_identity,
-                            .limits = merge ? limit_merges(graph, view, table, 1) : (st_merge_limits){0}};
-    PF_ASSERT(strlen(stem) < sizeof folding->stem);
-    (void)snprintf(folding->stem, sizeof folding->stem, "%s", stem);
-    sluice_status status = folding->fold.base && folding->fold.edits
-                               ? st_list_open(graph, table, entry->pages, entry->page_count, &folding->list, err)
-                               : pf_fail_memory(err);
-    if (status == SLUICE_OK)
-        *ret_folding = folding;
-    else
-        st_folding_free(folding);
+    *ret_work = (staging){.fold = {.table = table,
+                                   .base = copy_items(entry->pages, entry->page_count, sizeof(*entry->pages)),
+                                   .base_count = entry->page_count,
+                                   .edits = copy_items(entry->edits, entry->edit_count, sizeof(*entry->edits)),
+                                   .edit_count = entry->edit_count},
+                          .schema = view->schema,
+                          .stem = stem};
+    const sluice_status status = ret_work->fold.base && ret_work->fold.edits
+                                     ? st_list_open(graph, table, entry->pages, entry->page_count, &ret_work->list, err)
+                                     : pf_fail_memory(err);
+    if (status != SLUICE_OK)
+        end_staging(ret_work);
     return status;
-}
-
-/* Applies as many whole places as the effort allows, or else a part of a range. */
-static sluice_status apply_edits(st_folding *folding, uint64_t effort, sluice_error *err)
-{
-    const st_edit_place *first = &folding->fold.edits[folding->place];
-    uint32_t count = 0;
-    for (uint64_t edits = 0; folding->generation == 0 && folding->place + count < folding->fold.edit_count; count++) {
-        edits += st_places_edits(&first[count], 1);
-        if (edits > effort)
-            break;
-    }
-    folding->place += count;
-    if (count > 0)
-        return st_list_apply_places(&folding->list, first, count, err);
-    PF_ASSERT(first->generations > folding->generation);
-    const uint64_t affordable = 1 + effort / (1 + first->edits / first->generations);
-    const uint32_t left = first->generations - folding->generation;
-    const st_edit_place part = {.incarnation = first->incarnation,
-                                .generation = first->generation + folding->generation,
-                                .generations = affordable < left ? (uint32_t)affordable : left};
-    folding->place += part.generations == left;
-    folding->generation = part.generations == left ? 0 : folding->generation + part.generations;
-    return st_list_apply_places(&folding->list, &part, 1, err);
 }
 
 /* Names the fold's new deletion sets in `made`, whose files stage G checks: gc may have removed just these. */
 static sluice_status note_deletion_set(void *context, st_item *item, sluice_error *err)
 {
-    st_folding *folding = context;
-    st_edit *made = &folding->fold.made;
-    if (!item->add.dead.present || strncmp(item->add.dead.name, folding->stem, strlen(folding->stem)) != 0)
+    staging *work = context;
+    st_edit *made = &work->fold.made;
+    st_edit_out noted = {.applied = item->add.dead};
+    if (!item->add.dead.present || strncmp(item->add.dead.name, work->stem, strlen(work->stem)) != 0)
         return SLUICE_OK;
-    made->table = folding->fold.table;
-    return PF_APPEND(made->out, made->out_count, err, (st_edit_out){.applied = item->add.dead});
+    static_assert(sizeof noted.fragment == sizeof item->add.fragment.name);
+    memcpy(noted.fragment, item->add.fragment.name, sizeof noted.fragment);
+    made->table = work->fold.table;
+    return PF_APPEND(made->out, made->out_count, err, noted);
 }
 
-sluice_status st_folding_advance(st_folding *folding, uint64_t effort, sluice_error *err)
+static sluice_status write_files(staging *work, sluice_error *err)
 {
-    st_fold *fold = &folding->fold;
-    bool moved = false;
-    PF_ASSERT(effort > 0 && folding->phase != DONE);
-    if (folding->phase == APPLYING && folding->place < fold->edit_count)
-        return apply_edits(folding, effort, err);
-    if (folding->phase == APPLYING) {
-        if (folding->own)
-            PF_TRY(st_list_apply(&folding->list, folding->own, err));
-        PF_TRY(st_row_mover_new(&folding->list, folding->schema, &folding->limits, folding->stem, fold, &folding->mover,
-                                err));
-        folding->phase = folding->mover ? MOVING : WRITING;
+    st_fold *fold = &work->fold;
+    PF_TRY(st_list_apply_places(&work->list, fold->edits, fold->edit_count, err));
+    if (work->own)
+        PF_TRY(st_list_apply(&work->list, work->own, err));
+    PF_TRY(st_fold_move_rows(&work->list, work->schema, &work->limits, work->stem, fold, err));
+    PF_TRY(st_list_write(&work->list, work->stem, &fold->pages, &fold->page_count, err));
+    return st_list_each(&work->list, note_deletion_set, work, err);
+}
+
+/* Ends the staging, also after a failure. */
+static sluice_status finish_staging(staging *work, st_fold *ret_fold, sluice_error *err)
+{
+    const sluice_status status = write_files(work, err);
+    if (status == SLUICE_OK) {
+        *ret_fold = work->fold;
+        work->fold = (st_fold){0};
     }
-    if (folding->phase == MOVING) {
-        PF_TRY(st_row_mover_advance(folding->mover, effort, &moved, err));
-        folding->phase = moved ? WRITING : MOVING;
-        return SLUICE_OK;
-    }
-    st_row_mover_free(folding->mover);
-    folding->mover = NULL;
-    PF_TRY(st_list_write(&folding->list, folding->stem, &fold->pages, &fold->page_count, err));
-    PF_TRY(st_list_each(&folding->list, note_deletion_set, folding, err));
-    folding->phase = DONE;
-    return SLUICE_OK;
-}
-
-bool st_folding_is_done(const st_folding *folding)
-{
-    return folding->phase == DONE;
-}
-
-bool st_folding_applies(const st_folding *folding, const st_view *view)
-{
-    const st_table_entry *entry = st_view_table(view, folding->fold.table);
-    return entry && pf_sha256_equal(&folding->schema_identity, &view->schema_identity) &&
-           st_fold_applies(&folding->fold, entry);
-}
-
-st_fold st_folding_take(st_folding *folding)
-{
-    PF_ASSERT(folding->phase == DONE);
-    const st_fold fold = folding->fold;
-    folding->fold = (st_fold){0};
-    return fold;
-}
-
-/* Frees the folding. */
-static sluice_status stage_at_once(st_folding *folding, st_fold *ret_fold, sluice_error *err)
-{
-    sluice_status status = SLUICE_OK;
-    while (status == SLUICE_OK && !st_folding_is_done(folding))
-        status = st_folding_advance(folding, UINT64_MAX, err);
-    if (status == SLUICE_OK)
-        *ret_fold = st_folding_take(folding);
-    st_folding_free(folding);
+    end_staging(work);
     return status;
 }
 
 sluice_status st_fold_stage(st_graph *graph, const st_view *view, uint64_t table, bool merge, const char *stem,
                             st_fold *ret_fold, sluice_error *err)
 {
-    st_folding *folding = NULL;
-    PF_TRY(st_folding_new(graph, view, table, merge, stem, &folding, err));
-    return stage_at_once(folding, ret_fold, err);
+    staging work;
+    PF_TRY(begin_staging(graph, view, table, stem, &work, err));
+    if (merge)
+        work.limits = limit_merges(graph, view, table, 1);
+    return finish_staging(&work, ret_fold, err);
 }
 
 bool st_entry_is_small(const st_view *view, const st_table_entry *entry)
@@ -270,26 +199,26 @@ bool st_entry_is_small(const st_view *view, const st_table_entry *entry)
 sluice_status st_fold_stage_small(st_graph *graph, const st_view *view, const st_delta *delta, uint64_t table,
                                   const char *stem, st_fold *ret_fold, sluice_error *err)
 {
-    st_folding *folding = NULL;
+    staging work;
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < delta->fold_count; i++)
         bytes += delta->folds[i].page_count == 0 ? delta->folds[i].bytes_in : 0;
-    PF_TRY(st_folding_new(graph, view, table, false, stem, &folding, err));
+    PF_TRY(begin_staging(graph, view, table, stem, &work, err));
     if (bytes < PACKS_BYTES && st_entry_is_small(view, st_view_table(view, table)))
-        folding->limits.packs = true;
-    return stage_at_once(folding, ret_fold, err);
+        work.limits.packs = true;
+    return finish_staging(&work, ret_fold, err);
 }
 
 sluice_status st_fold_stage_with(st_graph *graph, const st_view *view, const st_edit *substitution, const pf_id *commit,
                                  const char *stem, st_fold *ret_fold, sluice_error *err)
 {
     const st_bound_edit own = {.edit = *substitution, .commit = *commit};
-    st_folding *folding = NULL;
+    staging work;
     PF_ASSERT(substitution->out_count > 0 && substitution->delete_count == 0 && !substitution->deletes.present);
-    PF_TRY(st_folding_new(graph, view, substitution->table, false, stem, &folding, err));
-    folding->own = &own;
-    folding->fold.substituted = true;
-    return stage_at_once(folding, ret_fold, err);
+    PF_TRY(begin_staging(graph, view, substitution->table, stem, &work, err));
+    work.own = &own;
+    work.fold.substituted = true;
+    return finish_staging(&work, ret_fold, err);
 }
 
 /* ---- applying ---- */
@@ -454,7 +383,7 @@ static bool replaces_much_of_quota(const st_edit *edit)
 
 /* Does this write fold the table of its edit i? Whoever has the table's folder does (*ret_mine), and beyond a bound
  * everybody. */
-static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i,
+static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta *delta, uint32_t i, bool is_stream,
                             st_may_merge_fn *may_merge, void *context, bool *ret_mine)
 {
     const st_edit *edit = &delta->edits[i].edit;
@@ -490,7 +419,8 @@ static st_fold_need need_of(st_graph *graph, const st_view *view, const st_delta
         return ST_FOLD_NOT_DUE;
     uint32_t factor =
         delta->in_rows && tail.only_rows && tail.row_bytes < ST_ROW_RECORD_BYTES ? ST_ROW_RECORD_FACTOR : 1;
-    if ((st_records_published(graph) + 1) * writers > ST_STREAM && !is_bulky(edit) && !adds_files(edit) &&
+    is_stream |= (st_records_published(graph) + 1) * writers > ST_STREAM;
+    if (is_stream && !is_bulky(edit) && !adds_files(edit) &&
         view->generation - entry->edits[0].generation <= (uint64_t)factor * ST_STREAM_AGE)
         bounds = (fold_bounds){factor * ST_STREAM_FOLD_AT, factor * ST_STREAM_FOLD_EDITS, factor * ST_STREAM_FOLD_MUST};
     if (tail.edits < bounds.edits && tail.generations < bounds.generations)
@@ -507,13 +437,13 @@ static bool merges(const st_edit *edit, bool mine)
     return mine && edit->out_count == 0;
 }
 
-st_fold_need st_delta_fold_need(st_graph *graph, const st_view *view, const st_delta *delta, st_may_merge_fn *may_merge,
-                                void *context, uint64_t *ret_table, bool *ret_merge)
+st_fold_need st_delta_fold_need(st_graph *graph, const st_view *view, const st_delta *delta, bool is_stream,
+                                st_may_merge_fn *may_merge, void *context, uint64_t *ret_table, bool *ret_merge)
 {
     st_fold_need most = ST_FOLD_NOT_DUE;
     for (uint32_t i = 0; i < delta->edit_count && most != ST_FOLD_NOW; i++) {
         bool mine = false;
-        const st_fold_need need = need_of(graph, view, delta, i, may_merge, context, &mine);
+        const st_fold_need need = need_of(graph, view, delta, i, is_stream, may_merge, context, &mine);
         if (need <= most)
             continue;
         most = need;
@@ -525,19 +455,19 @@ st_fold_need st_delta_fold_need(st_graph *graph, const st_view *view, const st_d
 
 /* Stages the fold of a list that the edit adopts, if that saves enough files. Otherwise the two branches go on sharing
  * all fragments, which keeps their next merge cheap. */
-static sluice_status fold_adopted_list(st_folding *folding, const st_edit *edit, st_delta *delta, sluice_error *err)
+static sluice_status fold_adopted_list(staging *work, const st_edit *edit, st_delta *delta, sluice_error *err)
 {
     st_fold_groups groups = {0};
-    sluice_status status = st_list_apply(&folding->list, &(st_bound_edit){.edit = *edit}, err);
+    sluice_status status = st_list_apply(&work->list, &(st_bound_edit){.edit = *edit}, err);
     if (status == SLUICE_OK)
-        status = st_fold_choose(&folding->list, folding->schema, &folding->limits, &groups, err);
+        status = st_fold_choose(&work->list, work->schema, &work->limits, &groups, err);
     if (status != SLUICE_OK || groups.files < groups.count + adopted_files()) {
-        st_folding_free(folding);
+        end_staging(work);
         return status;
     }
-    folding->fold.base_count = folding->fold.edit_count = 0; /* as the replacement leaves the entry */
-    folding->fold.substituted = true;
-    PF_TRY(stage_at_once(folding, &delta->folds[delta->fold_count], err));
+    work->fold.base_count = work->fold.edit_count = 0; /* as the replacement leaves the entry */
+    work->fold.substituted = true;
+    PF_TRY(finish_staging(work, &delta->folds[delta->fold_count], err));
     delta->fold_count++;
     return SLUICE_OK;
 }
@@ -545,19 +475,19 @@ static sluice_status fold_adopted_list(st_folding *folding, const st_edit *edit,
 static sluice_status add_fold(st_graph *graph, const st_view *view, st_delta *delta, const st_edit *edit, bool merge,
                               const char *stem, sluice_error *err)
 {
-    st_folding *folding = NULL;
+    staging work;
     PF_ASSERT(merge || !edit->replace);
     PF_TRY(PF_RESIZE(delta->folds, (size_t)delta->fold_count + 1, err));
     st_fold *fold = &delta->folds[delta->fold_count];
     if (merge) {
         const uint64_t changed = delta->commit.inserted + delta->commit.updated + delta->commit.deleted;
-        PF_TRY(st_folding_new(graph, view, edit->table, false, stem, &folding, err));
-        folding->limits = limit_merges(graph, view, edit->table, edit->replace ? changed : count_written(edit));
+        PF_TRY(begin_staging(graph, view, edit->table, stem, &work, err));
+        work.limits = limit_merges(graph, view, edit->table, edit->replace ? changed : count_written(edit));
         if (edit->replace)
-            return fold_adopted_list(folding, edit, delta, err);
-        folding->limits.borrower = st_edit_borrows(edit) ? edit : NULL;
+            return fold_adopted_list(&work, edit, delta, err);
+        work.limits.borrower = st_edit_borrows(edit) ? edit : NULL;
     }
-    PF_TRY(merge ? stage_at_once(folding, fold, err)
+    PF_TRY(merge ? finish_staging(&work, fold, err)
                  : st_fold_stage_small(graph, view, delta, edit->table, stem, fold, err));
     delta->fold_count++;
     return SLUICE_OK;
@@ -578,7 +508,7 @@ sluice_status st_delta_add_folds(st_graph *graph, const st_view *view, st_delta 
     for (uint32_t i = 0; i < delta->edit_count; i++) {
         const st_edit *edit = &delta->edits[i].edit;
         bool mine = false;
-        if (need_of(graph, view, delta, i, may_merge, context, &mine) != ST_FOLD_NOT_DUE &&
+        if (need_of(graph, view, delta, i, false, may_merge, context, &mine) != ST_FOLD_NOT_DUE &&
             !has_fold(delta, edit->table))
             PF_TRY(add_fold(graph, view, delta, edit, merges(edit, mine), stem, err));
     }

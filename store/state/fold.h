@@ -56,14 +56,9 @@ bool st_fragment_has_dropped_column(const st_fragment *fragment, const st_type_d
 bool st_entry_has_dropped_values(st_graph *graph, const st_view *view, const st_table_entry *entry);
 uint64_t st_item_live_rows(const st_item *item);
 
-/* Chooses groups, and replaces each by one fragment (fold_rows.c). The mover borrows its arguments until it is freed, and
- * fills made, bytes and merged of the fold. *ret_mover is NULL if nothing has to move. */
-typedef struct st_row_mover st_row_mover;
-sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_merge_limits *limits, const char *stem,
-                               st_fold *fold, st_row_mover **ret_mover, sluice_error *err);
-/* Works for about `effort` (store/state/folding.h). After an error the mover can only be freed. */
-sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err);
-void st_row_mover_free(st_row_mover *mover); /* NULL allowed */
+/* Chooses groups, replaces each by one fragment, and fills made, bytes and merged of the fold (fold_rows.c). */
+sluice_status st_fold_move_rows(st_list *list, const st_schema *schema, const st_merge_limits *limits, const char *stem,
+                                st_fold *fold, sluice_error *err);
 /* The pages and edits that it folded still lead the entry. When it merged, no edit behind them may take fragments out,
  * since these may be the merged ones: whoever applies it sees to that. */
 bool st_fold_applies(const st_fold *fold, const st_table_entry *entry);

@@ -7,7 +7,7 @@
  * was made. So a fold adds no directory to a table, and a purge need not know of it.
  *
  * Memory holds one batch of new rows, one of each compressed source, the endpoints' hashes for adjacency, and the entries
- * of the runs, which spill. The work is a table of steps, so that it can be done in slices (folding.h).
+ * of the runs, which spill.
  *
  * Crash rule: the files and their directories are synced before the list names them.
  */
@@ -39,7 +39,6 @@
 #define BATCH_BYTES (UINT64_C(4) << 20)
 #define BATCH_SHARE 32u   /* of the memory, if that is less */
 #define SLICE_ROWS  1024u /* that are copied at once, at most */
-#define EDIT_ROWS   32u   /* values that are copied in the time that one edit takes */
 
 /* Only the later batches of a plain fragment compress their commit ids (store/arrow/ipc_write.c), which can be half of a
  * narrow row. So where copies are rationed, the first batch of a large fragment is short. */
@@ -70,7 +69,6 @@ typedef struct next_row {
 
 typedef struct group_writer {
     PF_ARRAY(source) sources;
-    size_t opened;
     st_fragment *like[2]; /* the last opened, without and with explicit ids */
     next_row *heap;
     size_t heap_count;
@@ -93,7 +91,7 @@ typedef struct group_writer {
     char stem[64];
 } group_writer;
 
-struct st_row_mover {
+typedef struct row_mover {
     st_fold *result;
     st_list *list;
     pf_volume *volume;
@@ -105,11 +103,9 @@ struct st_row_mover {
     uint32_t layout_count;
     st_block_schema blocks; /* of the layout */
     uint64_t batch_bytes;
-    uint32_t group_count, group, step; /* the last two come next */
-    bool repeats;                      /* the step has more to do */
-    uint64_t values;                   /* that this slice has handled, as an estimate of its time */
+    uint32_t group; /* that is being written, from 1 */
     group_writer out;
-};
+} row_mover;
 
 static bool is_before(const next_row *a, const next_row *b)
 {
@@ -120,12 +116,12 @@ ST_DEFINE_HEAP(heap, next_row, is_before)
 
 /* ---- reading ---- */
 
-static sluice_status fail_damaged(const st_row_mover *mover, const source *from, const char *fault, sluice_error *err)
+static sluice_status fail_damaged(const row_mover *mover, const source *from, const char *fault, sluice_error *err)
 {
     return st_fail_table_file(err, mover->list->table, "fragments", from->item->add.fragment.name, fault);
 }
 
-static sluice_status enter_batch(const st_row_mover *mover, source *from, sluice_error *err)
+static sluice_status enter_batch(const row_mover *mover, source *from, sluice_error *err)
 {
     st_column ids, commits;
     uint64_t row = 0;
@@ -165,7 +161,7 @@ static void close_source(source *from)
 }
 
 /* Moves to the next live row, or closes the source if it has none. */
-static sluice_status skip_dead_rows(const st_row_mover *mover, source *from, sluice_error *err)
+static sluice_status skip_dead_rows(const row_mover *mover, source *from, sluice_error *err)
 {
     while (is_dead(from, from->position))
         from->position++;
@@ -177,7 +173,7 @@ static sluice_status skip_dead_rows(const st_row_mover *mover, source *from, slu
 
 static sluice_status collect_source(void *context, st_item *item, sluice_error *err)
 {
-    st_row_mover *mover = context;
+    row_mover *mover = context;
     if (item->group != mover->group)
         return SLUICE_OK;
     PF_TRY(st_item_load_dead(mover->list, item, err));
@@ -198,14 +194,14 @@ static sluice_status collect_source(void *context, st_item *item, sluice_error *
     return st_item_live_rows(item) > 0 ? PF_ARRAY_PUSH(&mover->out.sources, err, (source){.item = item}) : SLUICE_OK;
 }
 
-static sluice_status collect_sources(st_row_mover *mover, sluice_error *err)
+static sluice_status collect_sources(row_mover *mover, sluice_error *err)
 {
     PF_TRY(st_list_each(mover->list, collect_source, mover, err));
     return PF_NEW(mover->out.heap, mover->out.sources.count + 1, err);
 }
 
 /* Sets `views` if the source can be read in place. All its rows are then one batch. */
-static sluice_status view_block(const st_row_mover *mover, source *from, sluice_error *err)
+static sluice_status view_block(const row_mover *mover, source *from, sluice_error *err)
 {
     const st_fragment_info *info = &from->item->add.fragment;
     if (!st_block_has_schema(&mover->blocks, info))
@@ -225,7 +221,7 @@ static sluice_status view_block(const st_row_mover *mover, source *from, sluice_
     return SLUICE_OK;
 }
 
-static sluice_status open_fragment(st_row_mover *mover, source *from, sluice_error *err)
+static sluice_status open_fragment(row_mover *mover, source *from, sluice_error *err)
 {
     group_writer *out = &mover->out;
     const st_fragment_info *info = &from->item->add.fragment;
@@ -247,11 +243,9 @@ static sluice_status open_fragment(st_row_mover *mover, source *from, sluice_err
     return SLUICE_OK;
 }
 
-static sluice_status open_source(st_row_mover *mover, sluice_error *err)
+static sluice_status open_source(row_mover *mover, source *from, sluice_error *err)
 {
     group_writer *out = &mover->out;
-    source *from = &out->sources.items[out->opened++];
-    mover->repeats = out->opened < out->sources.count;
     PF_TRY(view_block(mover, from, err));
     if (!from->views)
         PF_TRY(open_fragment(mover, from, err));
@@ -273,7 +267,7 @@ static bool is_narrow(const group_writer *out, uint32_t column)
     return out->specs[column].type == ST_INT64;
 }
 
-static sluice_status start_columns(st_row_mover *mover, sluice_error *err)
+static sluice_status start_columns(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     const uint32_t count = mover->layout_count;
@@ -314,14 +308,14 @@ static sluice_status find_largest_file(st_list *list, st_list_node *node, st_lar
     return SLUICE_OK;
 }
 
-static bool has_short_batch(const st_row_mover *mover)
+static bool has_short_batch(const row_mover *mover)
 {
     return mover->is_rationed && mover->out.rows / SHORT_SHARE >= SHORT_ROWS;
 }
 
 /* Row ids would add half or more to a rationed copy of narrow rows, such as edges without properties. It compresses
  * them if their ranges can be listed (id_ranges.h), since readers would be slower otherwise. */
-static bool should_list_row_ids(const st_row_mover *mover)
+static bool should_list_row_ids(const row_mover *mover)
 {
     uint64_t row_bytes = 0;
     if (!has_short_batch(mover) || mover->out.id_ranges > mover->out.rows / RANGE_ROWS)
@@ -337,7 +331,7 @@ static bool should_list_row_ids(const st_row_mover *mover)
 }
 
 /* A few rows stay text, so that they do not keep a large directory in the table. */
-static sluice_status code_endpoints(st_row_mover *mover, st_compression compression, sluice_error *err)
+static sluice_status code_endpoints(row_mover *mover, st_compression compression, sluice_error *err)
 {
     group_writer *out = &mover->out;
     if (compression == ST_COMPRESSION_OFF || !st_compression_packs(ST_COMPRESSION_EAGER, out->rows, 0))
@@ -352,7 +346,7 @@ static sluice_status code_endpoints(st_row_mover *mover, st_compression compress
     return SLUICE_OK;
 }
 
-static sluice_status create_files(st_row_mover *mover, sluice_error *err)
+static sluice_status create_files(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     st_edit_add *add = out->add;
@@ -390,7 +384,7 @@ static bool feeds_adjacency(const group_writer *out, const st_run_ref *run)
     return out->has_adjacency && (run->use == ST_RUN_FROM || run->use == ST_RUN_TO);
 }
 
-static sluice_status add_run_entries(st_row_mover *mover, uint32_t number, sluice_error *err)
+static sluice_status add_run_entries(row_mover *mover, uint32_t number, sluice_error *err)
 {
     group_writer *out = &mover->out;
     const st_run_ref *run = &out->add->runs[number];
@@ -415,7 +409,7 @@ static sluice_status add_run_entries(st_row_mover *mover, uint32_t number, sluic
 }
 
 /* Clears `packs` if the rows have grown too large, by their ids or by added columns. */
-static sluice_status pack_rows(st_row_mover *mover, sluice_error *err)
+static sluice_status pack_rows(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     st_edit_add packed = {.fragment = {.rows = out->rows, .explicit_ids = true}, .low = out->low, .high = out->high};
@@ -429,12 +423,11 @@ static sluice_status pack_rows(st_row_mover *mover, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status write_batch(st_row_mover *mover, sluice_error *err)
+static sluice_status write_batch(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     for (uint32_t i = 0; i < mover->layout_count + 2; i++)
         st_builder_view(out->builders[i], &out->views[i]);
-    mover->values += 8 * out->pending;
     mover->packs &= out->pending == out->rows;
     if (mover->packs)
         PF_TRY(pack_rows(mover, err));
@@ -452,7 +445,7 @@ static sluice_status write_batch(st_row_mover *mover, sluice_error *err)
     return SLUICE_OK;
 }
 
-static bool is_batch_full(const st_row_mover *mover)
+static bool is_batch_full(const row_mover *mover)
 {
     const bool is_short = mover->out.written == 0 && has_short_batch(mover);
     uint64_t bytes = 0;
@@ -468,7 +461,7 @@ static bool is_batch_full(const st_row_mover *mover)
 }
 
 /* Appends the ids and commits of the source's next rows, as far as they are live, in one batch, and below `limit`. */
-static sluice_status append_ids(st_row_mover *mover, const source *from, uint64_t limit, uint64_t *ret_rows,
+static sluice_status append_ids(row_mover *mover, const source *from, uint64_t limit, uint64_t *ret_rows,
                                 sluice_error *err)
 {
     group_writer *out = &mover->out;
@@ -490,7 +483,7 @@ static sluice_status append_ids(st_row_mover *mover, const source *from, uint64_
     return st_append_values(out->builders[mover->layout_count + 1], commits, rows, err);
 }
 
-static sluice_status append_values(st_row_mover *mover, const source *from, uint32_t column, uint64_t rows,
+static sluice_status append_values(row_mover *mover, const source *from, uint32_t column, uint64_t rows,
                                    sluice_error *err)
 {
     st_column_builder *builder = mover->out.builders[column];
@@ -509,7 +502,7 @@ static sluice_status append_values(st_row_mover *mover, const source *from, uint
 }
 
 /* Copies rows of one source that precede those of all others. */
-static sluice_status copy_rows(st_row_mover *mover, sluice_error *err)
+static sluice_status copy_rows(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     source *from = out->heap[0].from;
@@ -521,18 +514,16 @@ static sluice_status copy_rows(st_row_mover *mover, sluice_error *err)
     PF_TRY(append_ids(mover, from, limit, &rows, err));
     for (uint32_t i = 0; i < mover->layout_count; i++)
         PF_TRY(append_values(mover, from, i, rows, err));
-    mover->values += rows * (mover->layout_count + 1);
     out->pending += rows;
     from->position += rows;
     PF_TRY(skip_dead_rows(mover, from, err));
     out->heap[0] = from->item ? (next_row){id_at(from, from->position), from} : out->heap[--out->heap_count];
-    mover->repeats = out->heap_count > 0;
-    if (mover->repeats)
+    if (out->heap_count > 0)
         heap_sift(out->heap, out->heap_count, 0);
     return SLUICE_OK;
 }
 
-static sluice_status finish_fragment(st_row_mover *mover, sluice_error *err)
+static sluice_status finish_fragment(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     st_fragment_writer *writer = out->writer;
@@ -548,11 +539,11 @@ static sluice_status finish_fragment(st_row_mover *mover, sluice_error *err)
 }
 
 typedef struct sorted_run {
-    st_row_mover *mover;
+    row_mover *mover;
     st_run_ref *run;
 } sorted_run;
 
-static sluice_status write_adjacency(const st_row_mover *mover, bool is_out, const st_run_source *near,
+static sluice_status write_adjacency(const row_mover *mover, bool is_out, const st_run_source *near,
                                      st_run_info *ret_file, sluice_error *err)
 {
     const group_writer *out = &mover->out;
@@ -572,7 +563,7 @@ static sluice_status write_run(void *context, const st_run_source *entries, uint
     static const char *const suffixes[] = {
         [ST_RUN_KEY] = "key.run", [ST_RUN_FROM] = "from.run", [ST_RUN_TO] = "to.run"};
     const sorted_run *sorted = context;
-    const st_row_mover *mover = sorted->mover;
+    const row_mover *mover = sorted->mover;
     const group_writer *out = &mover->out;
     st_run_ref *run = sorted->run;
     char name[sizeof run->info.name], unique[16];
@@ -588,13 +579,12 @@ static sluice_status write_run(void *context, const st_run_source *entries, uint
     return st_run_write_sorted(mover->volume, mover->list->table, name, entries, count, &run->info, err);
 }
 
-static sluice_status write_runs(st_row_mover *mover, sluice_error *err)
+static sluice_status write_runs(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     for (uint32_t i = 0; i < out->add->run_count; i++)
         PF_TRY(st_sorter_read(out->sorter, i, write_run, &(sorted_run){mover, &out->add->runs[i]}, err));
     out->add->index.present = out->has_adjacency;
-    mover->values += 8 * out->rows;
     return SLUICE_OK;
 }
 
@@ -608,7 +598,7 @@ static void release_item(st_fold *fold, st_item *item)
     st_item_free(item);
 }
 
-static sluice_status replace_last_item(st_row_mover *mover, sluice_error *err)
+static sluice_status replace_last_item(row_mover *mover, sluice_error *err)
 {
     group_writer *out = &mover->out;
     st_item item = {.low = out->low, .high = out->high, .dead_loaded = true, .group = GROUP_WRITTEN};
@@ -660,14 +650,14 @@ static sluice_status join_last_pages(st_list *list, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status sync_directory(const st_row_mover *mover, const char *name, sluice_error *err)
+static sluice_status sync_directory(const row_mover *mover, const char *name, sluice_error *err)
 {
     char path[64];
     (void)snprintf(path, sizeof(path), "tables/%llu/%s", (unsigned long long)mover->list->table, name);
     return pf_sync_dir(mover->volume, path, err);
 }
 
-static sluice_status finish_list(st_row_mover *mover, sluice_error *err)
+static sluice_status finish_list(row_mover *mover, sluice_error *err)
 {
     const st_edit *made = &mover->result->made;
     if (made->add_count > 0 && !mover->packs)
@@ -685,9 +675,9 @@ static sluice_status finish_list(st_row_mover *mover, sluice_error *err)
     return join_last_pages(mover->list, err);
 }
 
-/* ---- the steps ---- */
+/* ---- the groups ---- */
 
-static void close_group(st_row_mover *mover)
+static void close_group(row_mover *mover)
 {
     group_writer *out = &mover->out;
     for (size_t i = 0; i < out->sources.count; i++)
@@ -708,46 +698,41 @@ static void close_group(st_row_mover *mover)
     *out = (group_writer){0};
 }
 
-static const struct {
-    sluice_status (*run)(st_row_mover *mover, sluice_error *err);
-} steps[] = {{collect_sources}, {open_source},     {start_columns}, {copy_rows},
-             {write_batch},     {finish_fragment}, {write_runs},    {replace_last_item}};
-
-sluice_status st_row_mover_advance(st_row_mover *mover, uint64_t effort, bool *ret_done, sluice_error *err)
+static sluice_status write_group(row_mover *mover, sluice_error *err)
 {
-    for (mover->values = 0; mover->group <= mover->group_count && mover->values / EDIT_ROWS < effort;) {
-        mover->repeats = false;
-        mover->values += EDIT_ROWS;
-        PF_TRY(steps[mover->step].run(mover, err));
-        mover->step += !mover->repeats;
-        if (mover->step == sizeof steps / sizeof *steps || mover->out.rows == 0) {
-            close_group(mover);
-            mover->group++;
-            mover->step = 0;
-        }
+    group_writer *out = &mover->out;
+    PF_TRY(collect_sources(mover, err));
+    if (out->rows == 0)
+        return SLUICE_OK;
+    for (size_t i = 0; i < out->sources.count; i++)
+        PF_TRY(open_source(mover, &out->sources.items[i], err));
+    PF_TRY(start_columns(mover, err));
+    while (out->heap_count > 0)
+        PF_TRY(copy_rows(mover, err));
+    PF_TRY(write_batch(mover, err));
+    PF_TRY(finish_fragment(mover, err));
+    PF_TRY(write_runs(mover, err));
+    return replace_last_item(mover, err);
+}
+
+static sluice_status write_groups(row_mover *mover, uint32_t count, sluice_error *err)
+{
+    PF_TRY(st_type_columns(mover->schema, mover->type, &mover->layout, &mover->layout_count, err));
+    PF_TRY(st_block_schema_make(mover->layout, mover->layout_count, &mover->blocks, err));
+    for (mover->group = 1; mover->group <= count; mover->group++) {
+        const sluice_status status = write_group(mover, err);
+        close_group(mover);
+        PF_TRY(status);
     }
-    *ret_done = mover->group > mover->group_count;
-    return *ret_done ? finish_list(mover, err) : SLUICE_OK;
+    return finish_list(mover, err);
 }
 
-void st_row_mover_free(st_row_mover *mover)
-{
-    if (!mover)
-        return;
-    close_group(mover);
-    st_block_schema_free(&mover->blocks);
-    st_type_columns_free(mover->layout, mover->layout_count);
-    free(mover);
-}
-
-sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_merge_limits *limits, const char *stem,
-                               st_fold *fold, st_row_mover **ret_mover, sluice_error *err)
+sluice_status st_fold_move_rows(st_list *list, const st_schema *schema, const st_merge_limits *limits, const char *stem,
+                                st_fold *fold, sluice_error *err)
 {
     const st_type_def *type = st_schema_find_table(schema, list->table);
     st_fold_groups groups = {0};
-    st_row_mover *mover = NULL;
     uint64_t listed = 0;
-    *ret_mover = NULL;
     PF_ASSERT(!limits->packs || (fold->base_count == 0 && !limits->merges));
     if (type) /* else the type was dropped */
         PF_TRY(st_fold_choose(list, schema, limits, &groups, err));
@@ -758,24 +743,17 @@ sluice_status st_row_mover_new(st_list *list, const st_schema *schema, const st_
     fold->merged = groups.files > 0;
     fold->made.table = list->table;
     PF_TRY(PF_NEW(fold->made.adds, (size_t)groups.count + 1, err));
-    PF_TRY(PF_NEW(mover, 1, err));
-    *mover = (st_row_mover){.result = fold,
-                            .list = list,
-                            .volume = st_graph_volume(list->graph),
-                            .schema = schema,
-                            .type = type,
-                            .stem = stem,
-                            .packs = limits->packs && groups.attached == listed,
-                            .is_rationed = groups.is_rationed,
-                            .batch_bytes = pf_memory_part(BATCH_SHARE, ST_ATTACHED_EDIT_MAX, BATCH_BYTES),
-                            .group_count = groups.count,
-                            .group = 1};
-    sluice_status status = st_type_columns(schema, type, &mover->layout, &mover->layout_count, err);
-    if (status == SLUICE_OK)
-        status = st_block_schema_make(mover->layout, mover->layout_count, &mover->blocks, err);
-    if (status == SLUICE_OK)
-        *ret_mover = mover;
-    else
-        st_row_mover_free(mover);
+    row_mover mover = {.result = fold,
+                       .list = list,
+                       .volume = st_graph_volume(list->graph),
+                       .schema = schema,
+                       .type = type,
+                       .stem = stem,
+                       .packs = limits->packs && groups.attached == listed,
+                       .is_rationed = groups.is_rationed,
+                       .batch_bytes = pf_memory_part(BATCH_SHARE, ST_ATTACHED_EDIT_MAX, BATCH_BYTES)};
+    const sluice_status status = write_groups(&mover, groups.count, err);
+    st_block_schema_free(&mover.blocks);
+    st_type_columns_free(mover.layout, mover.layout_count);
     return status;
 }
