@@ -94,7 +94,7 @@ static void put_job(const api_request *request, st_json *json)
     }
     host_statement_put_inputs(json, &request->statement);
     if (host_is_statement(call->op))
-        host_put_effect(json, call->op);
+        op_put_text(json, "effect", host_effect_of(call->op));
     op_put_bool(json, "output", is_read(request));
     op_put_bool(json, "stream", is_read(request) || !(call->op->traits & OP_SHORT));
     op_put_bool(json, "detail", call->detail);

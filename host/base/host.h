@@ -133,6 +133,7 @@ struct host_waiter { /* a request that is answered when its job ends */
     pf_buffer id; /* of the request, as JSON */
     bool streams; /* output is sent as it comes */
     bool binary;  /* it accepts output as base64 */
+    bool framed;  /* it takes the output and the job's end as frames (host/request/frame.h) */
     bool missed;  /* it began to stream after output had been dropped */
 };
 
@@ -217,7 +218,7 @@ struct host_job {
     uint32_t workers;             /* places that it takes in its lane */
     uint64_t memory;              /* that it may have, while it runs */
     pf_sha256 request;
-    char *line; /* the request's parameters */
+    char *line; /* the request, as a line or a frame */
     size_t length;
     int descriptors[PF_SOCKET_DESCRIPTORS_MAX];
     uint32_t descriptor_count;

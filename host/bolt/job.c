@@ -1,10 +1,12 @@
 /*
- * A statement as a job of the operation `query` (session.h), for which the supervisor checks the token.
+ * A statement as a job of the operation `query` (session.h), for which the supervisor checks the token. It is sent as a
+ * frame (host/request/frame.h).
  *
  * While a runner keeps the transaction, a job names it by its id. Otherwise the job has all earlier statements.
  */
 #include "host/access/access.h"
 #include "host/bolt/session.h"
+#include "host/request/frame.h"
 #include "ops/cypher/statement.h"
 #include "platform/join.h"
 #include "platform/reason.h"
@@ -91,63 +93,66 @@ sluice_status bolt_prepare_job(bolt_session *session, bolt_job kind, const op_de
     return (statement->parameters = strdup(parameters)) ? SLUICE_OK : pf_fail_memory(&session->error);
 }
 
-static void put_request(st_json *json, const bolt_transaction *transaction, bolt_job kind)
+/* Sets the frame's transaction. The frame borrows `earlier`, which gets the earlier statements if it needs them. */
+static sluice_status describe_transaction(const bolt_transaction *transaction, const char *operation,
+                                          host_framed_statement *frame, pf_buffer *earlier, sluice_error *err)
 {
-    op_put_text(json, "format", "typed");
-    if (transaction->database.branch[0])
-        op_put_text(json, "branch", transaction->database.branch);
-    if (transaction->message && kind != BOLT_STEP && kind != BOLT_ROLLBACK)
-        op_put_text(json, "message", transaction->message);
-    const int64_t seconds = (transaction->deadline.monotonic_ns - pf_monotonic_ns()) / 1000000000 + 1;
-    if (seconds > 0 && seconds <= OP_HOSTED_SECONDS) /* the queued mode refuses to cancel a running write */
-        op_put_number(json, "timeout", (uint64_t)seconds);
-    if ((kind == BOLT_ALONE || kind == BOLT_COMMIT) && !pf_id_is_nil(&transaction->operation))
-        op_put_id(json, "op_id", &transaction->operation);
-    if (kind == BOLT_ALONE)
-        return;
-    op_put_object(json, "transaction");
-    op_put_text(json, "at", transaction->at[0] ? transaction->at : "head");
-    op_put_id(json, "operation", &transaction->operation);
-    op_put_bool(json, "keep", true);
+    frame->texts[HOST_FRAME_AT] = "head";
+    if (transaction->at[0])
+        frame->texts[HOST_FRAME_AT] = transaction->at;
+    frame->texts[HOST_FRAME_OPERATION] = operation;
+    frame->texts[HOST_FRAME_RESUME] = transaction->kept;
     if (transaction->statement.op == &op_query_schema_def)
-        op_put_bool(json, "schema", true);
+        frame->flags |= HOST_FRAME_CHANGES_SCHEMA;
     if (transaction->defers_unique)
-        op_put_bool(json, "defer_unique", true);
-    if (transaction->kept) {
-        op_put_text(json, "resume", transaction->kept);
-    } else if (!needs_statements_input(transaction)) {
-        op_put_array(json, "statements");
-        if (transaction->finished > 0)
-            st_json_raw(json, (const char *)transaction->statements.tail.data, transaction->finished);
-        st_json_array_end(json);
-    }
-    st_json_object_end(json);
+        frame->flags |= HOST_FRAME_DEFERS_UNIQUE;
+    if (transaction->kept || needs_statements_input(transaction))
+        return SLUICE_OK;
+    PF_TRY(pf_buffer_append_text(earlier, "[", err));
+    if (transaction->finished > 0)
+        PF_TRY(pf_buffer_append(earlier, transaction->statements.tail.data, transaction->finished, err));
+    PF_TRY(pf_buffer_append(earlier, "]", sizeof "]", err));
+    frame->texts[HOST_FRAME_STATEMENTS] = (const char *)earlier->data;
+    return SLUICE_OK;
 }
 
 static sluice_status encode_job(const bolt_session *session, bolt_job kind, const bolt_statement *statement,
-                                pf_buffer *params, sluice_error *err)
+                                pf_buffer *out, sluice_error *err)
 {
     const bolt_transaction *transaction = &session->transaction;
-    st_json json;
-    st_json_begin(&json, params);
-    st_json_object(&json);
-    op_put_text(&json, "graph", transaction->database.graph);
-    op_put_text(&json, "token", session->token);
-    op_put_text(&json, "operation", "query");
-    host_put_effect(&json, statement->op);
-    if (transaction->count == 0)
-        host_bookmarks_put(&json, transaction->bookmarks);
-    op_put_bool(&json, kind == BOLT_ROLLBACK ? "wait" : "stream", kind != BOLT_ROLLBACK);
-    host_statement_put_inputs(&json, &statement->inputs);
-    op_put_object(&json, "request");
-    op_put_text(&json, "query", statement->text);
-    if (statement->parameters)
-        op_put_text(&json, "params", statement->parameters);
-    put_request(&json, transaction, kind);
-    st_json_object_end(&json);
-    st_json_object_end(&json);
-    PF_TRY(st_json_end(&json, false, err));
-    return pf_buffer_append(params, "", 1, err);
+    const bool may_commit = kind == BOLT_ALONE || kind == BOLT_COMMIT;
+    char operation[PF_ID_TEXT], bookmarks[HOST_BOOKMARKS_TEXT];
+    host_framed_statement frame = {.texts = {[HOST_FRAME_GRAPH] = transaction->database.graph,
+                                             [HOST_FRAME_TOKEN] = session->token,
+                                             [HOST_FRAME_EFFECT] = host_effect_of(statement->op),
+                                             [HOST_FRAME_QUERY] = statement->text,
+                                             [HOST_FRAME_PARAMS] = statement->parameters},
+                                   .inputs = &statement->inputs};
+    pf_id_text(&transaction->operation, operation);
+    if (kind != BOLT_ROLLBACK)
+        frame.flags |= HOST_FRAME_WAITS;
+    if (transaction->count == 0 && transaction->bookmarks && transaction->bookmarks->count > 0) {
+        host_bookmarks_format(transaction->bookmarks->ids, transaction->bookmarks->count, bookmarks);
+        frame.texts[HOST_FRAME_BOOKMARKS] = bookmarks;
+    }
+    if (transaction->database.branch[0])
+        frame.texts[HOST_FRAME_BRANCH] = transaction->database.branch;
+    if (may_commit)
+        frame.texts[HOST_FRAME_MESSAGE] = transaction->message;
+    if (may_commit && !pf_id_is_nil(&transaction->operation))
+        frame.texts[HOST_FRAME_OP_ID] = operation;
+    const int64_t seconds = (transaction->deadline.monotonic_ns - pf_monotonic_ns()) / 1000000000 + 1;
+    if (seconds > 0 && seconds <= OP_HOSTED_SECONDS) /* the queued mode refuses to cancel a running write */
+        frame.timeout_seconds = (uint16_t)seconds;
+
+    pf_buffer earlier = {0};
+    sluice_status status = SLUICE_OK;
+    if (kind != BOLT_ALONE)
+        status = describe_transaction(transaction, operation, &frame, &earlier, err);
+    if (status == SLUICE_OK)
+        status = host_frame_put_statement(&frame, out, err);
+    pf_buffer_free(&earlier);
+    return status;
 }
 
 void bolt_cursor_free(bolt_cursor *cursor)
@@ -161,10 +166,10 @@ void bolt_transaction_end(bolt_session *session)
 {
     const bolt_statement rollback = {.op = &op_query_def, .text = (char[]){OP_ROLLBACK_TEXT}};
     bolt_transaction *transaction = &session->transaction;
-    pf_buffer params = {0};
-    if (transaction->kept && encode_job(session, BOLT_ROLLBACK, &rollback, &params, NULL) == SLUICE_OK)
-        session->port->notify(session, (const char *)params.data);
-    pf_buffer_free(&params);
+    pf_buffer frame = {0};
+    if (transaction->kept && encode_job(session, BOLT_ROLLBACK, &rollback, &frame, NULL) == SLUICE_OK)
+        session->port->notify(session, &frame);
+    pf_buffer_free(&frame);
     for (uint32_t i = 0; i < transaction->cursor_count; i++)
         bolt_cursor_free(&transaction->cursors[i]);
     host_spool_free(&transaction->statements);
@@ -217,21 +222,21 @@ sluice_status bolt_explain_failure(bolt_session *session, bolt_job kind)
 
 static sluice_status submit(bolt_session *session, bolt_job kind, bolt_result *result)
 {
-    pf_buffer params = {0};
+    pf_buffer frame = {0};
     const bolt_statement *statement = &session->transaction.statement;
     sluice_status status;
     PF_TRY(bolt_check_deadline(session));
     if (needs_statements_input(&session->transaction))
         PF_TRY(add_statements_input(&session->transaction, &session->error));
-    PF_GOTO(status, done, encode_job(session, kind, statement, &params, &session->error));
-    status = session->port->submit(session, (const char *)params.data, statement->inputs.file, result);
+    PF_GOTO(status, done, encode_job(session, kind, statement, &frame, &session->error));
+    status = session->port->submit(session, &frame, statement->inputs.file, result);
     /* With these errors the job may not have reached the runner, which then needs a ROLLBACK. */
     if (status != SLUICE_QUEUE_FULL && status != SLUICE_PERMISSION && status != SLUICE_CANCELLED) {
         free(session->transaction.kept);
         session->transaction.kept = NULL;
     }
 done:
-    pf_buffer_free(&params);
+    pf_buffer_free(&frame);
     return status;
 }
 

@@ -36,9 +36,9 @@ typedef struct connection {
 
 typedef struct job {
     bolt_result *result;
-    uint64_t attempt;
+    uint32_t attempt;
     pf_buffer events;
-    st_tree **reply; /* gets the last message; or NULL */
+    st_tree **reply; /* of an operator's method; NULL: it is a statement */
     bool ended;
 } job;
 
@@ -167,9 +167,9 @@ static sluice_status check_token(bolt_session *session)
 }
 
 /* The unfetched results of one graph share `max_results`, which bounds its temporary files. */
-static sluice_status take_rows(connection *c, const job *j, const st_node *text, sluice_error *err)
+static sluice_status take_rows(connection *c, const job *j, const host_framed_reply *rows, sluice_error *err)
 {
-    PF_TRY(host_spool_add(&j->result->spool, text->text, text->length, err));
+    PF_TRY(host_spool_add(&j->result->spool, rows->bytes, rows->length, err));
     if (!j->result->spool.file ||
         api_peer_hold(&c->peer, API_HOLDS_DATA, bolt_session_held(&c->session)) <= server.config->max_body)
         return SLUICE_OK;
@@ -187,12 +187,10 @@ static sluice_status take_failure(void *context, const st_node *event, sluice_er
     return op_read_error(event, err);
 }
 
-static sluice_status take_end(const job *j, const st_node *message, sluice_error *err)
+static sluice_status take_exit(const job *j, uint32_t exit, sluice_error *err)
 {
     static const char failure[] = OP_EVENT_ERROR;
-    if (!op_member(message, "result"))
-        return co_call_error(op_member(message, "error"), err);
-    if (op_member_number(op_member(message, "result"), "exit") == 0)
+    if (exit == 0)
         return SLUICE_OK;
     const uint8_t *line =
         j->events.length ? memmem(j->events.data, j->events.length, failure, sizeof failure - 1) : NULL;
@@ -204,41 +202,54 @@ static sluice_status take_end(const job *j, const st_node *message, sluice_error
     return SLUICE_INTERNAL;
 }
 
-static sluice_status take_message(connection *c, job *j, const st_node *message, sluice_error *err)
+static sluice_status take_frame(connection *c, job *j, const host_framed_reply *reply, sluice_error *err)
 {
-    const st_node *params = op_member(message, "params"), *text = op_member(params, "text");
-    j->ended = !params;
+    j->ended = reply->kind == HOST_REPLY_END;
     if (j->ended)
-        return take_end(j, message, err);
-    if (op_member_number(params, "attempt") != j->attempt) { /* a runner died, and the next one says everything again */
-        j->attempt = op_member_number(params, "attempt");
+        return take_exit(j, reply->exit, err);
+    if (reply->attempt != j->attempt) { /* a runner died, and the next one says everything again */
+        j->attempt = reply->attempt;
         j->events.length = 0;
         bolt_result_free(j->result);
     }
-    if (!text)
+    if (reply->kind == HOST_REPLY_OUTPUT)
+        return take_rows(c, j, reply, err);
+    if (j->events.length >= AHEAD_MAX)
         return SLUICE_OK;
-    if (op_member_number(params, "stream") == 1)
-        return take_rows(c, j, text, err);
-    return j->events.length < AHEAD_MAX ? pf_buffer_append(&j->events, text->text, text->length, err) : SLUICE_OK;
+    return pf_buffer_append(&j->events, reply->bytes, reply->length, err);
+}
+
+/* A line is the host's error, or the result of an operator's method. Takes the tree over. */
+static sluice_status take_line(job *j, st_tree *tree, sluice_error *err)
+{
+    const st_node *line = st_tree_root(tree), *result = op_member(line, "result");
+    sluice_status status;
+    j->ended = true;
+    if (result)
+        status = take_exit(j, (uint32_t)op_member_number(result, "exit"), err);
+    else
+        status = co_call_error(op_member(line, "error"), err);
+    if (j->reply)
+        *j->reply = tree;
+    else
+        st_tree_free(tree);
+    return status;
 }
 
 static sluice_status take_messages(connection *c, job *j, sluice_error *err)
 {
+    host_framed_reply reply;
+    st_tree *tree = NULL;
     if (co_call_receive(c->peer.link, NULL) != SLUICE_OK)
         return pf_fail(err, SLUICE_WRITER_BUSY, "the host stopped during the request");
-    while (!j->ended) {
-        st_tree *tree = NULL;
-        PF_TRY(co_call_next(c->peer.link, &tree, err));
-        if (!tree)
-            break;
-        sluice_status status = take_message(c, j, st_tree_root(tree), err);
-        if (j->ended && j->reply)
-            *j->reply = tree;
-        else
-            st_tree_free(tree);
-        PF_TRY(status);
-    }
-    return SLUICE_OK;
+    while (j->result && !j->ended && co_call_next_frame(c->peer.link, &reply))
+        PF_TRY(take_frame(c, j, &reply, err));
+    if (j->ended)
+        return SLUICE_OK;
+    PF_TRY(co_call_next(c->peer.link, &tree, err));
+    if (!tree)
+        return SLUICE_OK;
+    return take_line(j, tree, err);
 }
 
 /* An empty chunk. A frozen supervisor fails the job instead: after mere silence, some drivers would repeat a commit
@@ -284,13 +295,11 @@ static sluice_status await_job(connection *c, job *j, sluice_error *err)
     return SLUICE_OK;
 }
 
-static sluice_status call(connection *c, const char *method, const char *params, const pf_scratch *bundle, job *j)
+/* Waits for the reply to a request. `sent` is the status of sending it. */
+static sluice_status finish_call(connection *c, sluice_status sent, job *j)
 {
     sluice_error *err = &c->session.error;
-    const int descriptor = bundle ? pf_scratch_descriptor(bundle) : -1;
-    PF_TRY(api_peer_link(&c->peer, server.socket, err));
-    sluice_status status =
-        api_explain_unsent(co_call_send(c->peer.link, method, params, &descriptor, bundle != NULL, err), err);
+    sluice_status status = api_explain_unsent(sent, err);
     if (status == SLUICE_OK && (status = await_job(c, j, err)) != SLUICE_OK && !j->ended)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
     if (!j->ended)
@@ -299,24 +308,31 @@ static sluice_status call(connection *c, const char *method, const char *params,
     return status;
 }
 
-static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
+static sluice_status submit(bolt_session *session, const pf_buffer *frame, const pf_scratch *bundle,
+                            bolt_result *result)
 {
-    return call((connection *)session, "submit", params, bundle, &(job){.result = result});
+    connection *c = (connection *)session;
+    PF_TRY(api_peer_link(&c->peer, server.socket, &session->error));
+    const sluice_status sent = co_call_send_frame(c->peer.link, frame, bundle, &session->error);
+    return finish_call(c, sent, &(job){.result = result});
 }
 
 /* The request asks for no stream, so the reply is its only message. */
 static sluice_status manage(bolt_session *session, const char *method, const char *params, st_tree **ret_reply)
 {
-    return call((connection *)session, method, params, NULL, &(job){.reply = ret_reply});
+    connection *c = (connection *)session;
+    PF_TRY(api_peer_link(&c->peer, server.socket, &session->error));
+    const sluice_status sent = co_call_send(c->peer.link, method, params, NULL, 0, &session->error);
+    return finish_call(c, sent, &(job){.reply = ret_reply});
 }
 
 /* One attempt to connect, so that a stopped host delays no client. */
-static void notify(bolt_session *session, const char *params)
+static void notify(bolt_session *session, const pf_buffer *frame)
 {
     connection *c = (connection *)session;
     if (!c->peer.link && co_call_open(server.socket, false, &c->peer.link, NULL) != SLUICE_OK)
         return;
-    if (co_call_notify(c->peer.link, "submit", params, NULL) != SLUICE_OK)
+    if (co_call_send_frame(c->peer.link, frame, NULL, NULL) != SLUICE_OK)
         drop_link(c);
 }
 

@@ -100,12 +100,13 @@ typedef struct bolt_port { /* errors go to session->error */
     sluice_status (*log_on)(bolt_session *session);
     /* Fails if the host now refuses `token` for the transaction's graph. */
     sluice_status (*check_token)(bolt_session *session);
-    /* Calls `submit` and waits. It may append to `in`, and cancels at a RESET or at the transaction's deadline.
+    /* Sends a statement's frame and waits. It may append to `in`, and cancels at a RESET or at the transaction's deadline.
      * `bundle` is the job's input, or NULL. */
-    sluice_status (*submit)(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result);
-    void (*notify)(bolt_session *session, const char *params);    /* `submit` without a reply; it may be lost */
-    sluice_status (*flush)(bolt_session *session);                /* sends and empties `out` */
-    void (*record)(bolt_session *session, const char *operation); /* a message has been answered */
+    sluice_status (*submit)(bolt_session *session, const pf_buffer *frame, const pf_scratch *bundle,
+                            bolt_result *result);
+    void (*notify)(bolt_session *session, const pf_buffer *frame); /* `submit` without a reply; it may be lost */
+    sluice_status (*flush)(bolt_session *session);                 /* sends and empties `out` */
+    void (*record)(bolt_session *session, const char *operation);  /* a message has been answered */
     sluice_status (*hold)(bolt_session *session); /* fails if the graph's statements take too much of TMPDIR */
     void (*set_converting)(bolt_session *session, bool converts); /* as in host/api/peers.h */
     /* Calls an operator's method, and waits like `submit`. The caller frees the reply, also after a failure. */

@@ -117,7 +117,7 @@ static sluice_status encode(const co_call_job *job, pf_buffer *buffer, sluice_er
     st_json_name(&json, "request");
     op_request_encode(job->call, &json);
     if (host_is_statement(job->call->op))
-        host_put_effect(&json, job->call->op);
+        op_put_text(&json, "effect", host_effect_of(job->call->op));
     if (job->input_count > 0)
         put_names(&json, "inputs", job->inputs, job->input_count);
     if (job->part_count > 0)
@@ -174,12 +174,29 @@ sluice_status co_call_receive(co_call *call, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* Returns the end of the next message, or NULL if it is incomplete. */
+static const uint8_t *find_message(const co_call *call, const uint8_t **ret_start)
+{
+    if (call->taken == call->in.length)
+        return NULL;
+    *ret_start = call->in.data + call->taken;
+    return host_find_message_end(*ret_start, call->in.length - call->taken);
+}
+
+bool co_call_next_frame(co_call *call, host_framed_reply *ret_reply)
+{
+    const uint8_t *from = NULL, *end = find_message(call, &from);
+    if (!end || !host_frame_read_reply(from, (size_t)(end - from), ret_reply))
+        return false;
+    call->taken += (size_t)(end - from) + 1;
+    return true;
+}
+
 sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err)
 {
     const char *problem = NULL;
     uint64_t number = 0;
-    const uint8_t *from = call->in.length > call->taken ? call->in.data + call->taken : NULL;
-    const uint8_t *end = from ? memchr(from, '\n', call->in.length - call->taken) : NULL;
+    const uint8_t *from = NULL, *end = find_message(call, &from);
     *ret_tree = NULL;
     if (!end)
         return SLUICE_OK;
@@ -228,6 +245,13 @@ sluice_status co_call_send(co_call *call, const char *method, const char *params
         status = send_line(call, &line, descriptors, count, err);
     pf_buffer_free(&line);
     return status;
+}
+
+sluice_status co_call_send_frame(co_call *call, const pf_buffer *frame, const pf_scratch *bundle, sluice_error *err)
+{
+    if (!bundle)
+        return send_line(call, frame, NULL, 0, err);
+    return send_line(call, frame, &(int){pf_scratch_descriptor(bundle)}, 1, err);
 }
 
 sluice_status co_call_notify(co_call *call, const char *method, const char *params, sluice_error *err)

@@ -4,6 +4,7 @@
 #ifndef HOST_REQUEST_CALL_H
 #define HOST_REQUEST_CALL_H
 
+#include "host/request/frame.h"
 #include "ops/op.h"
 
 typedef struct co_call co_call;
@@ -46,8 +47,12 @@ int co_call_descriptor(const co_call *call);
 sluice_status co_call_send(co_call *call, const char *method, const char *params, const int *descriptors,
                            uint32_t count, sluice_error *err);
 sluice_status co_call_notify(co_call *call, const char *method, const char *params, sluice_error *err); /* no reply */
+/* `frame` is from host_frame_put_statement, and `bundle` is the file of its inputs, or NULL. */
+sluice_status co_call_send_frame(co_call *call, const pf_buffer *frame, const pf_scratch *bundle, sluice_error *err);
 sluice_status co_call_receive(co_call *call, sluice_error *err);
 sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err);
+/* Takes the next message if it is a complete frame. The reply is valid until the next call on this connection. */
+bool co_call_next_frame(co_call *call, host_framed_reply *ret_reply);
 sluice_status co_call_error(const st_node *error, sluice_error *err); /* of a reply's member "error" */
 
 #endif

@@ -19,10 +19,14 @@ bool host_has_query(const op_def *op)
     return host_is_statement(op) || op == &op_sql_def;
 }
 
-void host_put_effect(st_json *json, const op_def *op)
+const char *host_effect_of(const op_def *op)
 {
     PF_ASSERT(host_is_statement(op));
-    op_put_text(json, "effect", op == &op_query_def ? "read" : op == &op_query_write_def ? "rows" : "schema");
+    if (op == &op_query_def)
+        return "read";
+    if (op == &op_query_write_def)
+        return "rows";
+    return "schema";
 }
 
 sluice_status host_refuse_statement_size(uint64_t limit, sluice_error *err)

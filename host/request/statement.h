@@ -22,7 +22,7 @@ typedef struct host_statement_inputs { /* zeroed: none */
 bool host_is_statement(const op_def *op);
 bool host_has_query(const op_def *op); /* a statement or SQL, whose text can travel as an input */
 /* The parameter "effect", which spares the supervisor parsing the text. The runner enforces it. */
-void host_put_effect(st_json *json, const op_def *op);
+const char *host_effect_of(const op_def *op);
 sluice_status host_refuse_statement_size(uint64_t limit, sluice_error *err);
 /* For a `submit` of `length` bytes that has passed no gateway. */
 sluice_status host_check_statement_size(const st_node *params, size_t length, uint64_t limit, sluice_error *err);

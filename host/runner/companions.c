@@ -6,6 +6,7 @@
  * On an object store, one read of ROOT serves them all, since every request had arrived before it.
  */
 #include "host/runner/companions.h"
+#include "host/request/frame.h"
 #include "host/runner/work.h"
 #include "ops/operation.h"
 #include "platform/check.h"
@@ -71,12 +72,10 @@ static int put_output(void *context, const void *bytes, size_t length)
 static void serve_companion(companion *own, const char *line)
 {
     co_host_task task = *own->group->task;
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t number = 0;
-    if (st_tree_parse(line, own->order.length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK)
+    host_message message;
+    if (host_message_parse(line, own->order.length, &message, &(const char *){NULL}, NULL) != SLUICE_OK)
         return;
-    task.params = op_member(st_tree_root(tree), "params");
+    task.params = op_member(message.root, "params");
     task.operation = own->order.operation;
     task.limited_token = own->order.limited_token;
     task.events = &own->output[1];
@@ -84,7 +83,7 @@ static void serve_companion(companion *own, const char *line)
     if (pf_output_open_sink(put_output, own, &task.out, NULL) == SLUICE_OK && host_task_serve(&task) == 0 &&
         task.failure.code == SLUICE_OK && own->outcome == HOST_IN_DOUBT)
         own->outcome = HOST_COMMITTED;
-    st_tree_free(tree);
+    host_message_free(&message);
 }
 
 static int serve_carrier(group *all, co_host_task *task)

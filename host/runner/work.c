@@ -10,6 +10,7 @@
 #include "host/disk/bucket.h"
 #include "host/disk/change.h"
 #include "host/request/files.h"
+#include "host/request/frame.h"
 #include "host/runner/companions.h"
 #include "ops/cypher/kept.h"
 #include "ops/table.h"
@@ -404,13 +405,11 @@ static int run_redirected(work_state *worker, const st_node *params)
 /* Returns the exit status, or -1 if the runner cannot go on. */
 static int run_order(work_state *worker)
 {
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t line = 0;
+    host_message message;
     int exit = 1;
-    if (st_tree_parse(worker->line, worker->order.length, HOST_NODES_MAX, &tree, &problem, &line, NULL) != SLUICE_OK)
+    if (host_message_parse(worker->line, worker->order.length, &message, &(const char *){NULL}, NULL) != SLUICE_OK)
         return exit;
-    const st_node *params = st_node_member(st_tree_root(tree), "params");
+    const st_node *params = st_node_member(message.root, "params");
     /* A load also copies its streams into the graph, where a longer one would count towards the quota. */
     pf_stream_records_set((pf_stream_records){worker->descriptors + count_given(worker), worker->order.records,
                                               choose_copy_bytes(&worker->order)});
@@ -420,7 +419,7 @@ static int run_order(work_state *worker)
     }
     host_files_end(&worker->files);
     pf_stream_records_set((pf_stream_records){0});
-    st_tree_free(tree);
+    host_message_free(&message);
     return exit;
 }
 

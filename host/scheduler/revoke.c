@@ -4,16 +4,15 @@
  */
 #include "host/access/access.h"
 #include "host/disk/change.h"
+#include "host/request/frame.h"
 #include "host/scheduler/scheduler.h"
 
 static sluice_status check_again(const host_job *job, const host_token *token, sluice_error *err)
 {
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t line = 0;
-    PF_TRY(st_tree_parse(job->line, job->length, HOST_NODES_MAX, &tree, &problem, &line, err));
-    sluice_status status = host_access_check(token, job->command, op_member(st_tree_root(tree), "params"), err);
-    st_tree_free(tree);
+    host_message message;
+    PF_TRY(host_message_parse(job->line, job->length, &message, &(const char *){NULL}, err));
+    sluice_status status = host_access_check(token, job->command, op_member(message.root, "params"), err);
+    host_message_free(&message);
     return status;
 }
 

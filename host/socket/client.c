@@ -4,8 +4,10 @@
  * A client is closed when it has closed its own side and everything is answered, and at once when it breaks a rule. Its
  * writes go on; reads that it waited for are cancelled.
  * Each descriptor that it sends belongs to one request (descriptors.c).
+ * A frame (host/request/frame.h) counts as a line here.
  */
 #include "host/manage/edits.h"
+#include "host/request/frame.h"
 #include "host/scheduler/scheduler.h"
 #include "host/socket/socket.h"
 #include "platform/net/connection.h"
@@ -170,7 +172,7 @@ static void take_lines(host_server *host, host_client *client)
     bool pending = false;
     for (uint32_t lines = 0; !client->broken && start < client->in.length; lines++) {
         const uint8_t *from = client->in.data + start;
-        const uint8_t *end = memchr(from, '\n', client->in.length - start);
+        const uint8_t *end = host_find_message_end(from, client->in.length - start);
         if (!end)
             break;
         pending = client->asker || lines == HOST_TURN_LINES || client->out.length - unsent > HOST_TURN_BYTES;
@@ -247,17 +249,23 @@ static bool holds_too_much(const host_server *host, const host_client *client)
 }
 
 /* Refuses a line that exceeds a limit, and drops it as it arrives, so that the connection can go on. Nothing is read while a
- * complete line waits, so only the first one can be longer than one read. */
+ * complete line waits, so only the first one can be longer than one read. A refused frame ends the client's input. */
 static void drop_refused_line(host_server *host, host_client *client, bool has_lost_descriptors)
 {
     pf_buffer *in = &client->in;
-    const uint8_t *end = in->length > 0 ? memchr(in->data, '\n', in->length) : NULL;
+    const bool is_frame = host_is_frame(in->data, in->length);
+    const uint8_t *end = host_find_message_end(in->data, in->length);
     const size_t length = end ? (size_t)(end - in->data) : in->length;
     if (!client->skips_line && length <= HOST_LINE_MAX && !has_lost_descriptors)
         return;
     if (!client->skips_line)
         host_rpc_refuse(host, client, (const char *)in->data, length);
     host_client_close_descriptors(client, client->descriptor_count); /* it names an unknown number */
+    if (is_frame) {
+        client->closed = true;
+        in->length = 0;
+        return;
+    }
     client->skips_line = !end;
     in->length = end ? in->length - length - 1 : 0;
     if (end) {

@@ -37,16 +37,29 @@ static void lose_order(host_client *client)
     host_client_close_descriptors(client, client->descriptor_count);
 }
 
+/* Reduces *wanted, the number of peeked bytes, to those that complete the current line or frame. */
+static sluice_status stop_at_message_end(host_client *client, const uint8_t *peeked, size_t *wanted)
+{
+    pf_buffer *in = &client->in;
+    const size_t have = in->length;
+    PF_TRY(pf_buffer_append(in, peeked, *wanted, NULL));
+    const uint8_t *end = host_find_message_end(in->data, in->length);
+    in->length = have;
+    if (end && end >= in->data + have)
+        *wanted = (size_t)(end - in->data) + 1 - have;
+    return SLUICE_OK;
+}
+
 sluice_status host_client_receive(host_client *client, bool *ret_again)
 {
     static uint8_t peeked[HOST_READ_STEP]; /* so that a short request needs only a small allocation */
-    size_t waiting = 0, got = 0;
+    size_t wanted = 0, got = 0;
     uint32_t count = 0;
     bool lost = false;
 
-    const bool brings_descriptors = pf_socket_peek(client->fd, peeked, sizeof peeked, &waiting);
-    const uint8_t *line_end = brings_descriptors || client->descriptor_count > 0 ? memchr(peeked, '\n', waiting) : NULL;
-    size_t wanted = line_end ? (size_t)(line_end - peeked) + 1 : waiting;
+    const bool brings_descriptors = pf_socket_peek(client->fd, peeked, sizeof peeked, &wanted);
+    if (wanted > 0 && (brings_descriptors || client->descriptor_count > 0))
+        PF_TRY(stop_at_message_end(client, peeked, &wanted));
     if (wanted == 0) /* finds the end of input or an error; one byte cannot pass the end of a line */
         wanted = 1;
     PF_TRY(pf_buffer_reserve(&client->in, wanted, NULL));

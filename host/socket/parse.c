@@ -1,5 +1,5 @@
 /*
- * Checks that a line is a JSON-RPC 2.0 request, and calls its method.
+ * Checks that a line or a frame is a JSON-RPC 2.0 request, and calls its method.
  */
 #include "host/socket/rpc.h"
 #include "host/socket/socket.h"
@@ -72,12 +72,13 @@ void host_rpc_refuse(host_server *host, host_client *client, const char *line, s
 void host_rpc(host_server *host, host_client *client, const char *line, size_t length)
 {
     rpc_request request = {.host = host, .client = client, .line = line, .length = length};
-    st_tree *tree = NULL;
+    host_message message;
     const char *problem = NULL;
-    uint64_t number = 0;
     const uint32_t held = client->descriptor_count;
-    if (st_tree_parse(line, length, HOST_NODES_MAX, &tree, &problem, &number, NULL) != SLUICE_OK) {
-        if (problem)
+    if (host_message_parse(line, length, &message, &problem, NULL) != SLUICE_OK) {
+        if (problem && host_is_frame(line, length)) /* its length may be wrong, and then the rest is no request */
+            client->broken = true;
+        else if (problem)
             host_rpc_answer_protocol(host, client, NULL, CODE_SYNTAX, problem);
         else
             host_rpc_refuse(host, client, line, length);
@@ -85,7 +86,7 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
             host_client_close_descriptors(client, held);
         return;
     }
-    const st_node *root = st_tree_root(tree);
+    const st_node *root = message.root;
     bool object = root->kind == ST_NODE_OBJECT;
     const st_node *version = object ? st_node_member(root, "jsonrpc") : NULL;
     const st_node *method = object ? st_node_member(root, "method") : NULL;
@@ -118,6 +119,6 @@ void host_rpc(host_server *host, host_client *client, const char *line, size_t l
     else if (!client->parked_on)
         host_rpc_end_descriptors(&request, held);
     pf_buffer_free(&request.id);
-    st_tree_free(tree);
+    host_message_free(&message);
     host_client_touch(host, client);
 }

@@ -119,6 +119,11 @@ void host_rpc_answer_job(host_server *host, host_client *client, const pf_buffer
 {
     bool with_output = waiter && !waiter->streams, missed = waiter && waiter->missed;
     st_json json;
+    if (waiter && waiter->framed && job->state == HOST_ENDED && job->failed.code == SLUICE_OK) {
+        (void)host_bookmarks_issue(host, job); /* the gateway finds the bookmark in the output */
+        host_rpc_put_frame(host, client, &(host_framed_reply){.kind = HOST_REPLY_END, .exit = (uint32_t)job->exit});
+        return;
+    }
     host_rpc_begin(&json, client, id);
     if (job->state == HOST_ENDED && job->failed.code != SLUICE_OK) {
         host_rpc_put_error(&json, &job->failed,
@@ -187,6 +192,12 @@ static void put_notification(host_server *host, const host_waiter *waiter, host_
     st_json json;
     host_client *client = waiter->client;
     job->streamed |= stream == 0;
+    if (waiter->framed) {
+        const host_framed_reply reply = {
+            .kind = (host_reply_kind)stream, .attempt = job->attempts, .bytes = bytes, .length = length};
+        host_rpc_put_frame(host, client, &reply);
+        return;
+    }
     st_json_begin(&json, &client->out);
     st_json_object(&json);
     st_json_name(&json, "jsonrpc");
@@ -227,9 +238,11 @@ sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool 
     host_client *client = request->client;
     if (request->id.length == 0)
         return SLUICE_OK;
-    bool binary = host_rpc_is_true(request, "binary", false);
+    const bool framed = host_is_frame(request->line, request->length);
+    const bool binary = framed || host_rpc_is_true(request, "binary", false);
     if (job->state == HOST_ENDED || host_rpc_result_is_lost(job) || (job->binary && !binary)) {
-        host_rpc_answer_job(request->host, client, &request->id, job, &(host_waiter){.binary = binary});
+        host_rpc_answer_job(request->host, client, &request->id, job,
+                            &(host_waiter){.binary = binary, .framed = framed});
         return SLUICE_OK;
     }
     if (client->waits >= HOST_WAITS_MAX)
@@ -242,6 +255,7 @@ sluice_status host_rpc_wait_for(const rpc_request *request, host_job *job, bool 
     waiter->client = client;
     waiter->streams = streams;
     waiter->binary = binary;
+    waiter->framed = framed;
     waiter->missed = streams && is_truncated(job);
     waiter->next = job->waiters;
     job->waiters = waiter;

@@ -23,13 +23,23 @@ void host_rpc_begin(st_json *json, host_client *client, const pf_buffer *id)
 }
 
 /* A client that cannot be answered is of no use to anybody. */
-void host_rpc_end(host_server *host, host_client *client, st_json *json)
+static void end_message(host_server *host, host_client *client, sluice_status appended)
 {
-    st_json_object_end(json);
-    if (st_json_end(json, true, NULL) != SLUICE_OK || client->out.length - client->sent > HOST_UNSENT_MAX)
+    if (appended != SLUICE_OK || client->out.length - client->sent > HOST_UNSENT_MAX)
         client->broken = true;
     client->told = host->changes;
     host_client_touch(host, client);
+}
+
+void host_rpc_end(host_server *host, host_client *client, st_json *json)
+{
+    st_json_object_end(json);
+    end_message(host, client, st_json_end(json, true, NULL));
+}
+
+void host_rpc_put_frame(host_server *host, host_client *client, const host_framed_reply *reply)
+{
+    end_message(host, client, host_frame_put_reply(reply, &client->out, NULL));
 }
 
 /* `text` and `hint` are for the terminal of the client, whose own request they speak of. */

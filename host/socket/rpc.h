@@ -4,6 +4,7 @@
 #ifndef HOST_SOCKET_RPC_H
 #define HOST_SOCKET_RPC_H
 
+#include "host/request/frame.h"
 #include "host/socket/socket.h"
 
 #define CODE_SYNTAX     (-32700)
@@ -17,7 +18,7 @@ typedef struct rpc_request {
     host_client *client;
     const st_node *params; /* an object, or NULL */
     pf_buffer id;          /* as JSON; empty: a notification, which is not answered */
-    const char *line;
+    const char *line;      /* or a frame */
     size_t length;
 } rpc_request;
 
@@ -26,6 +27,7 @@ typedef struct rpc_request {
 /* A reply is an object between these two calls. A client whose reply cannot be buffered is disconnected. */
 void host_rpc_begin(st_json *json, host_client *client, const pf_buffer *id);
 void host_rpc_end(host_server *host, host_client *client, st_json *json);
+void host_rpc_put_frame(host_server *host, host_client *client, const host_framed_reply *reply);
 /* `of_attempt`: `committed` describes this attempt alone (ops/unchecked.h). */
 void host_rpc_put_error(st_json *json, const sluice_error *error, bool idempotent, bool of_attempt);
 /* Complete replies. Those that take a request send nothing for a notification. */

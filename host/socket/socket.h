@@ -43,7 +43,7 @@ bool host_token_is_unknown(const host_server *host, const st_node *params);
 
 /* ---- parse.c ---- */
 
-/* One line without its end. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
+/* One line or frame without its newline. The client may be broken afterwards, never gone. If it is parked, the line is not consumed.
  * Otherwise its descriptors are taken or closed. */
 void host_rpc(host_server *host, host_client *client, const char *line, size_t length);
 /* Answers a request that exceeds a limit with RESOURCE_LIMIT. `line` may be only its beginning. */

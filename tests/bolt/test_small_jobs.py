@@ -55,6 +55,7 @@ class SmallJobs(BoltTest):
 
         calls = self.count_calls([self.server.pid], lambda: self.write_row(client))
         self.assertLess(calls["getrandom"], JOBS // 4)
+        self.assertLess(self.read("trace").count("jsonrpc"), JOBS // 4)  # requests and replies are frames
 
     def test_requests_and_results_of_each_size_arrive_intact(self) -> None:
         self.host("G")

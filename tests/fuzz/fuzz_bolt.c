@@ -4,6 +4,7 @@
  * on how the bytes arrive, unless a RESET overtakes. PackStream that was read is written and read again as the same values.
  */
 #include "host/bolt/session.h"
+#include "host/request/frame.h"
 #include "support.h"
 
 static sluice_status log_on(bolt_session *session)
@@ -11,15 +12,23 @@ static sluice_status log_on(bolt_session *session)
     return session->home.graph[0] == 'x' ? pf_fail(&session->error, SLUICE_PERMISSION, "refused") : SLUICE_OK;
 }
 
-static sluice_status submit(bolt_session *session, const char *params, const pf_scratch *bundle, bolt_result *result)
+/* The supervisor must accept whatever a session sends. */
+static const st_node *parse_request(const pf_buffer *frame, host_message *ret_message)
+{
+    const size_t length = frame->length - 1;
+    fuzz_demand(host_find_message_end(frame->data, frame->length) == frame->data + length);
+    fuzz_demand(host_message_parse((const char *)frame->data, length, ret_message, &(const char *){NULL}, NULL) ==
+                SLUICE_OK);
+    return op_member(op_member(ret_message->root, "params"), "request");
+}
+
+static sluice_status submit(bolt_session *session, const pf_buffer *frame, const pf_scratch *bundle,
+                            bolt_result *result)
 {
     static const char summary[] =
         "\n{\"mark\":\"0\",\"kept\":\"1\",\"changes\":{\"nodes_created\":1},\"warnings\":[\"w\"]}\n";
-    st_tree *tree = NULL;
-    const char *problem = NULL;
-    uint64_t line = 0;
-    fuzz_demand(st_tree_parse(params, strlen(params), UINT32_MAX, &tree, &problem, &line, NULL) == SLUICE_OK);
-    const st_node *request = op_member(st_tree_root(tree), "request");
+    host_message message;
+    const st_node *request = parse_request(frame, &message);
     const char *text = op_member_text(request, "query"),
                *rows = *text == '[' || bundle ? text : op_member_text(request, "params");
     const char *const parts[] = {"[\"a\"]\n", rows, summary};
@@ -27,13 +36,16 @@ static sluice_status submit(bolt_session *session, const char *params, const pf_
     for (size_t i = 0; i < 3 && status == SLUICE_OK; i++)
         status = host_spool_add(&result->spool, parts[i], strlen(parts[i]), &session->error);
     (void)bolt_session_sees_reset(session);
-    st_tree_free(tree);
+    host_message_free(&message);
     return status;
 }
 
-static void notify(bolt_session *session, const char *params)
+static void notify(bolt_session *session, const pf_buffer *frame)
 {
-    fuzz_demand(session->transaction.begun && strstr(params, "\"resume\":\"1\""));
+    host_message message;
+    const char *kept = op_member_text(op_member(parse_request(frame, &message), "transaction"), "resume");
+    fuzz_demand(session->transaction.begun && kept && strcmp(kept, "1") == 0);
+    host_message_free(&message);
 }
 
 static uint64_t responses; /* a digest of their tags */
