@@ -1,7 +1,8 @@
-"""The frames in which the gateway submits a statement (host/request/frame.h), from a driver and on the control socket."""
+"""The frames of a statement (host/request/frame.h), sent by the gateway and directly on the control socket."""
 
 import contextlib
 import json
+import socket
 import struct
 from typing import Any
 
@@ -14,7 +15,7 @@ TEXTS = ("graph", "token", "effect", "bookmarks", *REQUEST_TEXTS, "at", "operati
 STATEMENT, REPLY = struct.Struct("=4sI3Q13IHH"), struct.Struct("=4sIIII")
 FIRST_LENGTH, FLAGS = 32, 84  # offsets in a statement's header
 OUTPUT, EVENTS, END = range(3)
-LINE_MAX = 1 << 20
+LINE_MAX, DESCRIPTORS_MAX = 1 << 20, 64
 WRITE = {"graph": "G", "operation": "query", "request": {"query": "CREATE (:Smuggled)"}}
 SMUGGLED = "\n" + json.dumps({"jsonrpc": "2.0", "id": 7, "method": "submit", "params": WRITE}) + "\n"
 
@@ -114,6 +115,16 @@ class Frames(BoltTest):
             with self.subTest(name):
                 self.assertIsNone(self.link(data + SMUGGLED.encode()).receive())
         link = self.link(frame(SMUGGLED * (2 * LINE_MAX // len(SMUGGLED))))
+        self.assertEqual(link.receive()["error"]["data"]["code"], "RESOURCE_LIMIT")
+        self.assertIsNone(link.receive())
+        self.assert_no_smuggled_write()
+
+    def test_the_rest_of_a_frame_with_too_many_descriptors_is_not_read(self) -> None:
+        self.host("G")
+        data, link = frame("RETURN 1\n" + SMUGGLED), self.link()
+        with open(self.path("log")) as file, contextlib.suppress(BrokenPipeError):
+            socket.send_fds(link.socket, [data[: STATEMENT.size]], [file.fileno()] * (DESCRIPTORS_MAX + 1))
+            link.socket.sendall(data[STATEMENT.size :])
         self.assertEqual(link.receive()["error"]["data"]["code"], "RESOURCE_LIMIT")
         self.assertIsNone(link.receive())
         self.assert_no_smuggled_write()
