@@ -172,6 +172,9 @@ add_dependencies(area_matrix matrix_driver matrix_library)
 # The simulator has the small writer with effects of its own, too.
 target_link_libraries(sluice_test_sim PUBLIC sluice_test_coord)
 
+# Chores meet a stopped leader in the simulator's coroutines.
+target_sources(sluice_test_mutate PRIVATE sim/fiber.c)
+
 # The embedded process of the history tests.
 add_executable(history_actor history/actor/actor.c)
 target_link_libraries(history_actor PRIVATE sluice_lib sluice_options)

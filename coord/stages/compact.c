@@ -17,6 +17,7 @@
 #include "coord/stages/preserve.h"
 #include "platform/array.h"
 #include "platform/check.h"
+#include "platform/sabotage.h"
 #include "platform/volume/allowance.h"
 #include "store/graph/random_ids.h"
 #include "store/schema/grow.h"
@@ -154,7 +155,7 @@ static sluice_status stage_chore(co_run *run, const co_chore *chore, pf_buffer *
     st_fold fold = {0};
     sluice_status status;
     *attempt = bare_attempt(run);
-    attempt->since = base->generation;
+    attempt->since = PF_SABOTAGE(taken_chore_removed) ? INT64_MAX : base->generation;
     attempt->litter = true;
     name_stem(run, attempt, stem);
     PF_TRY(st_fold_stage(run->write.graph, base, chore->table, chore->merges, stem, &fold, err));

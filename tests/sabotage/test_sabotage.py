@@ -92,8 +92,8 @@ OUTSIDE = {
 for name in ("checksum_ignored", "token_ignored", "leader_not_awaited", "outcome_ignored", "repeat_ignored"):
     DEFECTS["queue_" + name] = ("queue", "every_answer_is_true")
     OUTSIDE["queue_" + name] = "its writers do not use the commit queue"
-DEFECTS["fold_not_ripened"] = ("ripening", "a_fold_survives_the_loss_of_power_at_any_call")
-OUTSIDE["fold_not_ripened"] = "its writers do not use the commit queue"
+DEFECTS["taken_chore_removed"] = ("chores", "a_member_without_a_reply_keeps_the_files_that_were_published")
+OUTSIDE["taken_chore_removed"] = "its writers do not use the commit queue"
 # So has the object store.
 for name in ("lease_not_checked", "leases_ignored"):
     DEFECTS[name] = ("bucket", "every_answer_is_true_and_nothing_is_lost")
