@@ -22,6 +22,7 @@
 #include "store/graph/random_ids.h"
 #include "store/schema/grow.h"
 #include "store/state/expired_edits.h"
+#include "store/state/fold.h"
 #include "store/state/folding.h"
 #include "store/state/ledger.h"
 #include <stdio.h>
@@ -181,6 +182,12 @@ sluice_status co_run_do_chore(co_run *run, const co_chore *chore, uint64_t gener
     return status;
 }
 
+static bool applies_to_base(const co_run *run, const st_fold *fold)
+{
+    const st_table_entry *entry = st_view_table(st_snapshot_view(run->write.base), fold->table);
+    return entry && st_fold_applies(fold, entry);
+}
+
 /* The member held no compaction lock. If optimize has finished since, stage G finds its edit and drops a fold that merged. */
 void co_run_adopt_fold(co_run *leader, co_run *guest, const void *result, size_t length)
 {
@@ -192,7 +199,7 @@ void co_run_adopt_fold(co_run *leader, co_run *guest, const void *result, size_t
         return;
     st_fold *fold = delta->folds;
     if (st_fold_decode((const char *)result + sizeof *schema, length - sizeof *schema, fold, NULL) == SLUICE_OK &&
-        (!fold->merged || take_table(leader, fold->table)))
+        applies_to_base(leader, fold) && (!fold->merged || take_table(leader, fold->table)))
         delta->fold_count = 1;
     else
         st_fold_free(fold);
