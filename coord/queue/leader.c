@@ -439,8 +439,8 @@ static void acknowledge(co_combiner *combiner, const co_guest *guest, const co_a
                                         .index = answer->index,
                                         .commit = commit->id,
                                         .time_us = commit->time_us,
-                                        .inserted = commit->inserted,
-                                        .updated = commit->updated,
+                                        .inserted = (uint32_t)commit->inserted,
+                                        .updated = (uint32_t)commit->updated,
                                         .deleted = commit->deleted});
 }
 

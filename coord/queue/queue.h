@@ -68,8 +68,11 @@ typedef struct co_queue_reply {
     uint64_t chore_table; /* a co_chore for the member's next write; 0: none */
     pf_id commit;
     int64_t time_us;
-    uint64_t inserted, updated, deleted;
+    uint32_t inserted, updated; /* rows that its record holds */
+    uint64_t deleted;
 } co_queue_reply;
+
+static_assert(sizeof(co_queue_reply) == 88, "a member of any version finds and verifies its refusal");
 
 typedef struct co_queue_board { /* the start of the file; all versions have the fields through `replies` */
     uint32_t round;             /* the futex word; changes when a leader resigns */

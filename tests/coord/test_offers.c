@@ -229,6 +229,30 @@ static void a_queue_that_was_emptied_while_idle_raises_no_signal(void **state)
     free(queue);
 }
 
+/* The numbers are those of version 5, whose member would otherwise wait until its timeout. */
+static void a_member_of_another_version_can_read_its_refusal(void **state)
+{
+    enum { SLOT = 3, REPLIES_AT = 1040 };
+    scene *s = *state;
+    sluice_error err = {0};
+    const uint32_t version = 5;
+    struct {
+        pf_xxh128 check;
+        uint64_t token, generation;
+        uint8_t rest[56];
+    } reply;
+    s->member.slot = SLOT;
+    post(s, 0, false);
+    ASSERT_OK(pf_write(s->member.file, PF_MEMORY_BLOCK * (SLOT + 1) + offsetof(co_queue_offer, version), &version,
+                       sizeof version, &err));
+    assert_int_equal(lead(s, s->path), 1);
+    ASSERT_OK(pf_read_padded(s->member.file, REPLIES_AT + SLOT * sizeof reply, &reply, sizeof reply, &err));
+    assert_int_equal(reply.token, s->member.token);
+    assert_int_equal(reply.generation, 0);
+    const uint8_t *checked = (const uint8_t *)&reply + sizeof reply.check;
+    assert_true(pf_xxh128_equal(reply.check, pf_xxh128_of(checked, sizeof reply - sizeof reply.check)));
+}
+
 #define IN_SCENE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -243,6 +267,7 @@ int main(void)
         IN_SCENE(a_copy_of_the_graph_commits_no_pending_offer),
         IN_SCENE(a_restored_queue_repeats_no_commit),
         IN_SCENE(a_queue_that_was_emptied_while_idle_raises_no_signal),
+        IN_SCENE(a_member_of_another_version_can_read_its_refusal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
