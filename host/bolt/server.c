@@ -302,7 +302,7 @@ static sluice_status finish_call(connection *c, sluice_status sent, job *j)
     sluice_status status = api_explain_unsent(sent, err);
     if (status == SLUICE_OK && (status = await_job(c, j, err)) != SLUICE_OK && !j->ended)
         err->committed = err->acknowledged = SLUICE_UNKNOWN;
-    if (!j->ended)
+    if (!j->ended || status == SLUICE_RESOURCE_LIMIT) /* the supervisor closes a link whose frame it has refused */
         drop_link(c);
     pf_buffer_free(&j->events);
     return status;

@@ -183,12 +183,23 @@ static const uint8_t *find_message(const co_call *call, const uint8_t **ret_star
     return host_find_message_end(*ret_start, call->in.length - call->taken);
 }
 
+/* A gateway has many idle links. */
+static void free_drained_input(co_call *call)
+{
+    if (call->taken < call->in.length)
+        return;
+    pf_buffer_free(&call->in);
+    call->taken = 0;
+}
+
 bool co_call_next_frame(co_call *call, host_framed_reply *ret_reply)
 {
     const uint8_t *from = NULL, *end = find_message(call, &from);
     if (!end || !host_frame_read_reply(from, (size_t)(end - from), ret_reply))
         return false;
     call->taken += (size_t)(end - from) + 1;
+    if (ret_reply->kind == HOST_REPLY_END) /* which has no bytes to lend */
+        free_drained_input(call);
     return true;
 }
 
@@ -203,10 +214,7 @@ sluice_status co_call_next(co_call *call, st_tree **ret_tree, sluice_error *err)
     call->taken += (size_t)(end - from) + 1;
     const sluice_status status =
         st_tree_parse((const char *)from, (size_t)(end - from), UINT32_MAX, ret_tree, &problem, &number, err);
-    if (call->taken == call->in.length) { /* a gateway has many idle links */
-        pf_buffer_free(&call->in);
-        call->taken = 0;
-    }
+    free_drained_input(call);
     return status == SLUICE_OK ? SLUICE_OK : pf_fail(err, SLUICE_IO, "the supervisor's reply is not JSON");
 }
 
