@@ -275,9 +275,8 @@ static bool attach(const co_run *run)
 bool co_combine_may_delegate(const co_run *run)
 {
     const co_combiner *combiner = st_graph_kept(run->write.graph, ST_KEPT_QUEUE)->data;
-    const bool needs_first_steps = run->target.begin || run->write.executor->given_up_count > 0;
     return combiner && !pf_deadline_passed(combiner->delegates_until) && pf_volume_has_regions(run->volume) &&
-           run->write.executor->own_epoch && !run->request.history && !needs_first_steps && is_eligible(run);
+           run->write.executor->own_epoch && !run->request.history && !co_run_has_first_steps(run) && is_eligible(run);
 }
 
 /* Before its first commit a handle tests for other writers. Later, being overtaken shows them at no cost. */

@@ -40,8 +40,7 @@ static bool is_eligible(const co_run *run)
 bool co_clearance_may_apply(const co_run *run)
 {
     const clearance *held = find_clearance(run);
-    const bool needs_first_steps = run->target.begin || run->write.executor->given_up_count > 0;
-    return held && held->incarnation != 0 && is_eligible(run) && !needs_first_steps &&
+    return held && held->incarnation != 0 && is_eligible(run) && !co_run_has_first_steps(run) &&
            !pf_deadline_passed(held->expiry);
 }
 

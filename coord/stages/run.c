@@ -119,6 +119,11 @@ sluice_status co_run_repair_log(co_run *run, sluice_error *err)
     return status;
 }
 
+bool co_run_has_first_steps(const co_run *run)
+{
+    return run->target.begin || run->write.executor->given_up_count > 0;
+}
+
 bool co_run_is_small(const co_run *run)
 {
     return run->request.text && run->request.text_length <= CO_SMALL_TEXT_MAX && !run->request.dry_run;

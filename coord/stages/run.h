@@ -245,6 +245,8 @@ bool co_run_branch_is_gone(const co_run *run);
 co_stage_fn co_run_repair_log;
 /* Makes all that the handle has seen of the log durable, before an answer without a commit (invariant 7). */
 co_stage_fn co_run_rely_on_log;
+/* Must its target begin, or epochs be voided, before the first pass? Then it has no cleared or delegated one. */
+bool co_run_has_first_steps(const co_run *run);
 /* A request that fits the commit queue. */
 bool co_run_is_small(const co_run *run);
 /* Such a request in a directory, where an append is final. */

@@ -20,7 +20,8 @@ typedef enum st_fold_need { ST_FOLD_NOT_DUE, ST_FOLD_CAN_WAIT, ST_FOLD_NOW } st_
 st_fold_need st_delta_fold_need(st_graph *graph, const st_view *view, const st_delta *delta, bool is_stream,
                                 st_may_merge_fn *may_merge, void *context, uint64_t *ret_table, bool *ret_merge);
 
-/* Appends a fold of st_fold_stage. The form is never stored, so it has no version (fold_code.c). */
+/* Appends a fold of st_fold_stage. The form is never stored, but it is part of an offer, so a change of it needs a new
+ * version of those (coord/queue/queue.c). */
 sluice_status st_fold_encode(const st_fold *fold, pf_buffer *buffer, sluice_error *err);
 /* CORRUPT for any other bytes. The caller frees the fold, also after a failure. */
 sluice_status st_fold_decode(const void *bytes, size_t length, st_fold *ret_fold, sluice_error *err);
