@@ -559,7 +559,8 @@ void sim_oracle_answer(sim_run *run, uint32_t op, sluice_status status, const sl
                     (status == SLUICE_CORRUPT && run->errors && strstr(err->text, "could not be read again")));
     bool unnamed = status == SLUICE_USAGE && run->plan->ops[op].kind == SIM_OP_REVERT; /* its checkpoint is gone */
     bool stalled = status == SLUICE_IO && run->stopped && strstr(err->text, "stalled while testing its locks");
-    if (!unnamed && !unreadable && !in_hand && !stalled && !is_plausible(run, status))
+    bool reverted = status == SLUICE_USAGE && strstr(err->text, "may have reverted its work");
+    if (!unnamed && !reverted && !unreadable && !in_hand && !stalled && !is_plausible(run, status))
         sim_wrong(run, "operation %u (%s) ends with %s: %s", op, kind, sluice_status_name(status), err->text);
     if (err->committed == SLUICE_TRUE && err->acknowledged == SLUICE_TRUE && commit != NO_COMMIT)
         run->commits[commit].acknowledged = true;

@@ -2,8 +2,8 @@
  * The mark of an undo (undo_marks.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
  * trailer (store/state/trailer.h).
  *
- * Marks only keep a sum from being reduced twice. An undo that has lost its trailer to gc, or to recovery by a release up to
- * 0.4.0, counts as a plain revert.
+ * Marks keep a sum from being reduced twice, and a source from being deleted. An undo that has lost its trailer to gc, or to
+ * recovery by a release up to 0.4.0, counts as a plain revert.
  */
 #include "adapters/merge/base/undo_marks.h"
 #include "store/log/horizon.h"
@@ -131,30 +131,45 @@ static int newest_first(const void *a, const void *b)
     return pf_compare_u64(&two->place.generation, &one->place.generation);
 }
 
-/* An undo is in effect unless a newer one that is in effect has undone it. A plain revert may have cancelled any before it.
- * Either has no effect if it changed no row, as when it was made only for its receipt. */
-static void keep_effective(mrg_undoings *found, const st_history *history, const st_history *earlier)
+/* An undo that changed no row, as when it was made only for its receipt, cannot have cancelled a commit that did. */
+static bool cancels(const mrg_undoing *newer, const mrg_undoing *older)
 {
-    size_t effective = 0;
-    PF_ARRAY_SORT(found, newest_first);
-    for (size_t i = 0; i < found->count; i++) {
-        const mrg_undoing one = found->items[i];
-        bool holds = !one.is_empty && st_history_has(history, &one.place) && !st_history_has(earlier, &one.place);
-        for (size_t k = 0; k < effective && holds; k++)
-            holds = !pf_id_equal(&found->items[k].undone, &one.commit);
-        if (holds && pf_id_is_nil(&one.undone))
-            break;
-        if (holds)
-            found->items[effective++] = one;
-    }
-    found->count = effective;
+    return pf_id_equal(&newer->undone, &older->commit) && (!newer->is_empty || older->is_empty);
 }
 
+sluice_status mrg_list_reversals(mrg_job *job, const st_history *history, const st_history *earlier,
+                                 mrg_undoings *ret_reversals, sluice_error *err)
+{
+    size_t kept = 0;
+    PF_TRY(read_later(job, history, earlier, ret_reversals, err));
+    PF_ARRAY_SORT(ret_reversals, newest_first);
+    for (size_t i = 0; i < ret_reversals->count; i++) {
+        const mrg_undoing one = ret_reversals->items[i];
+        bool holds = st_history_has(history, &one.place) && !st_history_has(earlier, &one.place);
+        for (size_t k = 0; k < kept && holds; k++)
+            holds = !cancels(&ret_reversals->items[k], &one);
+        if (holds)
+            ret_reversals->items[kept++] = one;
+    }
+    ret_reversals->count = kept;
+    return SLUICE_OK;
+}
+
+/* A plain revert may have cancelled any undo before it. Neither has an effect here if it changed no row. */
 sluice_status mrg_list_undos(mrg_job *job, const st_history *history, const st_history *earlier,
                              mrg_undoings *ret_undos, sluice_error *err)
 {
-    PF_TRY(read_later(job, history, earlier, ret_undos, err));
-    keep_effective(ret_undos, history, earlier);
+    size_t effective = 0;
+    PF_TRY(mrg_list_reversals(job, history, earlier, ret_undos, err));
+    for (size_t i = 0; i < ret_undos->count; i++) {
+        const mrg_undoing one = ret_undos->items[i];
+        if (one.is_empty)
+            continue;
+        if (pf_id_is_nil(&one.undone))
+            break;
+        ret_undos->items[effective++] = one;
+    }
+    ret_undos->count = effective;
     return SLUICE_OK;
 }
 

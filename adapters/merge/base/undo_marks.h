@@ -28,7 +28,11 @@ typedef struct mrg_undoing {
     bool is_empty;        /* it changed no row */
 } mrg_undoing;
 typedef PF_ARRAY(mrg_undoing) mrg_undoings;
-/* The undos that are in effect in `history`, and that `earlier` lacks. The caller frees the zeroed array, also on failure. */
+/* The undos and plain reverts of `history` that `earlier` lacks and that no undo has cancelled, newest first. The caller frees
+ * the zeroed array, also on failure. */
+sluice_status mrg_list_reversals(mrg_job *job, const st_history *history, const st_history *earlier,
+                                 mrg_undoings *ret_reversals, sluice_error *err);
+/* Of those, only the undos whose change of rows is certainly in effect. */
 sluice_status mrg_list_undos(mrg_job *job, const st_history *history, const st_history *earlier,
                              mrg_undoings *ret_undos, sluice_error *err);
 /* The log of a branch in some history, or NULL if gc has removed it. */

@@ -4,7 +4,7 @@
  *   undo.c        finds the commit, and makes it and its parent the sides of each plan
  *   undo_schema.c the schema under which the parent is the source
  *   undo_kept.c   added rows that another commit has brought too
- *   undo_source.c a source that is to be deleted, although the target has undone its work
+ *   undo_source.c a source that is to be deleted, although the target has undone or reverted its work
  *   undo_twice.c  a merge of two branches that have undone the same commit
  */
 #ifndef ADAPTERS_MERGE_UNDO_UNDO_JOB_H
@@ -27,7 +27,7 @@ sluice_status mrg_warn_of_kept_schema(mrg_job *job, sluice_error *err);
 /* undo_kept.c: before the tables are merged, sets their `kept` and adds a warning. */
 sluice_status mrg_find_kept(mrg_job *job, sluice_error *err);
 
-/* undo_source.c: before a merge is planned, fails if it would delete a source whose work the target has undone. */
+/* undo_source.c: before a merge is planned, fails if it would delete a source whose work the target may have lost. */
 sluice_status mrg_check_source_deletion(mrg_job *job, const st_history *target, sluice_error *err);
 
 /* undo_twice.c: after a merge has compared its rows, lists a conflict for each commit that a sum would subtract twice. */
