@@ -143,10 +143,70 @@ static sluice_status list_warnings(const revert_job *job, const st_schema *curre
     return ad_warn(warnings, AD_WARN_MAP_AS_POINT, err, "that commit " ST_RESTORED_MAP_WARNING);
 }
 
+/* Finds the commit from which a relative place counts, and the log of its lineage. */
+static sluice_status find_origin_commit(const revert_job *job, st_graph *graph, const st_origin *origin,
+                                        st_log **ret_log, st_reach *ret_place, sluice_error *err)
+{
+    const bool is_branch = origin->kind == ST_ORIGIN_BRANCH;
+    PF_TRY(st_graph_log(graph, is_branch ? origin->commit.incarnation : st_snapshot_branch(job->target), ret_log, err));
+    return st_place_find(graph, ret_log, is_branch ? "head" : origin->text, &ret_place->generation, &ret_place->index,
+                         err);
+}
+
+/* Finds the commit that lies `steps` before a place if commits of maintenance are not counted. */
+static sluice_status find_meant_commit(st_graph *graph, st_log *log, st_reach place, uint64_t steps,
+                                       st_commit_summary *ret_commit, sluice_error *err)
+{
+    for (uint64_t i = 0; i < steps; i++) {
+        PF_TRY(st_place_skip_maintenance(graph, log, &place, err));
+        PF_TRY(st_place_step_back(graph, log, 1, &place.generation, &place.index, err));
+    }
+    return st_place_summarize(graph, log, &place, ret_commit, err);
+}
+
+static sluice_status fail_only_maintenance(st_graph *graph, st_log *log, st_reach target, uint64_t steps,
+                                           sluice_error *err)
+{
+    st_commit_summary meant;
+    char id[PF_ID_TEXT];
+    pf_fail(err, SLUICE_USAGE, "that place goes back only over commits of optimize or index, which changed no rows");
+    if (find_meant_commit(graph, log, target, steps, &meant, NULL) != SLUICE_OK) {
+        pf_hint(err, "name the commit to restore by its id; `sluice log GRAPH` lists the commits");
+        return SLUICE_USAGE;
+    }
+    pf_id_text(&meant.id, id);
+    pf_hint(err, "to count without such commits, revert to %s; `sluice log GRAPH` lists the commits", id);
+    return SLUICE_USAGE;
+}
+
+/* Refuses a relative place whose steps are all commits of maintenance, since its caller must have meant an earlier one.
+ * The origin may have advanced since the target was pinned, so the steps are the commits that follow the target. */
+static sluice_status check_steps(const revert_job *job, st_graph *graph, sluice_error *err)
+{
+    st_origin origin;
+    st_log *log = NULL;
+    st_reach place = {0};
+    st_commit_summary commit;
+    uint64_t maintenance = 0; /* consecutive such commits after `place` */
+    PF_TRY(st_place_find_origin(graph, job->request->to, &origin, err));
+    if (origin.steps == 0)
+        return SLUICE_OK;
+    PF_TRY(find_origin_commit(job, graph, &origin, &log, &place, err));
+    PF_TRY(st_place_summarize(graph, log, &place, &commit, err));
+    while (!pf_id_equal(&commit.id, &st_snapshot_view(job->target)->head)) {
+        maintenance = commit.is_maintenance ? maintenance + 1 : 0;
+        PF_TRY(st_place_step_back(graph, log, 1, &place.generation, &place.index, err));
+        PF_TRY(st_place_summarize(graph, log, &place, &commit, err));
+    }
+    return maintenance < origin.steps ? SLUICE_OK : fail_only_maintenance(graph, log, place, origin.steps, err);
+}
+
 static sluice_status plan_restoring(revert_job *job, co_write *write, sluice_error *err)
 {
     if (!job->target)
         PF_TRY(st_snapshot_open(write->graph, job->request->branch, job->request->to, &job->target, err));
+    if (job->is_relative)
+        PF_TRY(check_steps(job, write->graph, err));
     const st_view *base = st_snapshot_view(write->base), *target = st_snapshot_view(job->target);
     pf_sha256 schema;
     PF_TRY(restore_schema(write, job->target, &schema, err));

@@ -25,7 +25,7 @@ typedef struct co_revert_request {
 } co_revert_request;
 
 /* NOT_FOUND and USAGE for the place as st_place_find says them. A branch that is in that state already gets no commit,
- * unless the place is relative and the request may be retried. */
+ * unless the place is relative and the request may be retried. USAGE if it goes back only over commits of maintenance. */
 sluice_status co_revert(st_graph *graph, const co_revert_request *request, co_receipt *ret_receipt, sluice_error *err);
 
 co_step_fn revert_plan; /* of the adapter */

@@ -232,6 +232,40 @@ sluice_status st_place_step_back(st_graph *graph, st_log *log, uint64_t steps, u
     return SLUICE_NOT_FOUND;
 }
 
+sluice_status st_place_summarize(st_graph *graph, st_log *log, const st_reach *place, st_commit_summary *ret_summary,
+                                 sluice_error *err)
+{
+    st_record record = {0};
+    st_generation generation = {0};
+    uint32_t last = ST_INDEX_LAST;
+    *ret_summary = (st_commit_summary){0};
+    PF_TRY(st_lineage_log(graph, log, place->generation, &log, &last, err));
+    const sluice_status status = st_generation_read(log, place->generation, &record, &generation, err);
+    if (status == SLUICE_OK && generation.commit_count > 0) {
+        if (last >= generation.commit_count)
+            last = generation.commit_count - 1;
+        const st_commit *commit = &generation.commits[place->index < last ? place->index : last];
+        ret_summary->id = commit->id;
+        memcpy(ret_summary->kind, commit->kind, sizeof ret_summary->kind);
+        ret_summary->has_changed_rows = commit->inserted + commit->updated + commit->deleted > 0;
+        ret_summary->is_maintenance = strcmp(commit->kind, "optimize") == 0 || strcmp(commit->kind, "index") == 0;
+    }
+    st_generation_free(&generation);
+    st_record_free(&record);
+    return status;
+}
+
+sluice_status st_place_skip_maintenance(st_graph *graph, st_log *log, st_reach *place, sluice_error *err)
+{
+    st_commit_summary commit;
+    PF_TRY(st_place_summarize(graph, log, place, &commit, err));
+    while (commit.is_maintenance) {
+        PF_TRY(st_place_step_back(graph, log, 1, &place->generation, &place->index, err));
+        PF_TRY(st_place_summarize(graph, log, place, &commit, err));
+    }
+    return SLUICE_OK;
+}
+
 static sluice_status find_literal(st_graph *graph, st_log *log, const char *text, uint64_t *ret_generation,
                                   uint32_t *ret_index, sluice_error *err)
 {

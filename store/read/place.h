@@ -30,6 +30,18 @@ sluice_status st_place_find_origin(st_graph *graph, const char *text, st_origin 
 sluice_status st_place_step_back(st_graph *graph, st_log *log, uint64_t steps, uint64_t *generation, uint32_t *index,
                                  sluice_error *err);
 
+typedef struct st_commit_summary {
+    pf_id id;
+    char kind[sizeof((st_commit){0}).kind];
+    bool has_changed_rows;
+    bool is_maintenance; /* a host makes commits of this kind by itself, between those of its users */
+} st_commit_summary;
+/* Describes a commit of the log's lineage. The place's incarnation is not read, and its index may be ST_INDEX_LAST. */
+sluice_status st_place_summarize(st_graph *graph, st_log *log, const st_reach *place, st_commit_summary *ret_summary,
+                                 sluice_error *err);
+/* Moves such a place back to the newest commit that is not maintenance, which may be the one that it names. */
+sluice_status st_place_skip_maintenance(st_graph *graph, st_log *log, st_reach *place, sluice_error *err);
+
 /* Limits the branches and checkpoints that places may name, in a process that works for one user at a time. The patterns
  * are borrowed until the next call. A NULL function lifts the limit. */
 typedef bool st_name_filter(const char *patterns, const char *name);

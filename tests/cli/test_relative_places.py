@@ -101,12 +101,28 @@ class RelativePlaces(ProgramTest):
         again = self.graph.revert("head~1", operation="once")
         self.assertEqual((again.commit, again.repeated, self.graph.count("P")), (first.commit, True, 3))
         self.graph.optimize()
-        self.assertIsNone(self.graph.revert("head~1").commit)
-        self.assertEqual(self.graph.revert("head~1", operation="empty").deleted, 0)
+        self.assertTrue(self.graph.revert("head~1", operation="once").repeated)
+        self.assertIsNone(self.graph.revert("head~0").commit)
+        self.assertEqual(self.graph.revert("head~0", operation="empty").deleted, 0)
         self.add(5)
-        self.assertTrue(self.graph.revert("head~1", operation="empty").repeated)
+        self.assertTrue(self.graph.revert("head~0", operation="empty").repeated)
         self.assertEqual(self.graph.count("P"), 4)
         self.clean()
+
+    def test_a_revert_over_maintenance_alone_names_the_commit_to_use(self):
+        meant = self.commit("head~1")
+        self.graph.optimize()
+        self.graph.create_checkpoint("optimized")
+        self.graph.create_branch("side")
+        head = self.commit("head")
+        for branch in ("main", "side"):
+            for origin in ("head", "side", "optimized", head):
+                said = self.refused(2, "revert", "G", "--to", f"{origin}~1", "--branch", branch).err
+                self.assertIn(f"revert to {meant}", said)
+        self.assertEqual(self.commit("head"), head)
+        self.assertEqual(self.graph.revert(meant).deleted, 1)
+        self.assertEqual(self.graph.revert("head~2", branch="side").deleted, 1)
+        self.assertEqual(self.graph.revert("head~1").inserted, 1)
 
 
 if __name__ == "__main__":

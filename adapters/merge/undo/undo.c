@@ -76,46 +76,10 @@ static sluice_status open_commit(st_graph *graph, const co_merge_options *merge,
     return status;
 }
 
-/* Does a host make commits of this kind by itself, between those of its users? */
-static bool is_maintenance(const char *kind)
-{
-    return strcmp(kind, "optimize") == 0 || strcmp(kind, "index") == 0;
-}
-
-static bool only_moves_rows(const char *kind)
-{
-    return is_maintenance(kind) || strcmp(kind, "purge") == 0;
-}
-
 /* Could the same text name another commit later? */
 static bool may_move(const char *place)
 {
     return strcmp(place, "head") == 0 || st_place_is_relative(place, (char[ST_PLACE_BYTES]){0});
-}
-
-typedef struct summary { /* of a commit */
-    char kind[sizeof((st_commit){0}).kind];
-    bool has_changed_rows;
-} summary;
-
-/* The place is in the lineage of the log. */
-static sluice_status read_summary(st_graph *graph, st_log *log, const st_reach *place, summary *ret_summary,
-                                  sluice_error *err)
-{
-    st_record record = {0};
-    st_generation generation = {0};
-    *ret_summary = (summary){0};
-    PF_TRY(st_lineage_log(graph, log, place->generation, &log, &(uint32_t){0}, err));
-    const sluice_status status = st_generation_read(log, place->generation, &record, &generation, err);
-    if (status == SLUICE_OK && generation.commit_count > 0) {
-        const uint32_t last = generation.commit_count - 1;
-        const st_commit *commit = &generation.commits[place->index < last ? place->index : last];
-        memcpy(ret_summary->kind, commit->kind, sizeof ret_summary->kind);
-        ret_summary->has_changed_rows = commit->inserted + commit->updated + commit->deleted > 0;
-    }
-    st_generation_free(&generation);
-    st_record_free(&record);
-    return status;
 }
 
 /* Replaces a commit of maintenance by the newest of its first parents that is none. */
@@ -124,16 +88,13 @@ static sluice_status pass_over_maintenance(st_graph *graph, st_snapshot **commit
     st_snapshot *earlier = NULL;
     st_log *log = NULL;
     st_reach place;
-    summary found;
+    st_commit_summary found;
     PF_TRY(st_view_place(graph, st_snapshot_view(*commit), &place, err));
     PF_TRY(st_graph_log(graph, place.incarnation, &log, err));
-    PF_TRY(read_summary(graph, log, &place, &found, err));
-    if (!is_maintenance(found.kind))
+    PF_TRY(st_place_summarize(graph, log, &place, &found, err));
+    if (!found.is_maintenance)
         return SLUICE_OK;
-    while (is_maintenance(found.kind)) {
-        PF_TRY(st_place_step_back(graph, log, 1, &place.generation, &place.index, err));
-        PF_TRY(read_summary(graph, log, &place, &found, err));
-    }
+    PF_TRY(st_place_skip_maintenance(graph, log, &place, err));
     PF_TRY(st_snapshot_open_commit(graph, &place, &earlier, err));
     st_snapshot_close(*commit);
     *commit = earlier;
@@ -152,7 +113,7 @@ static sluice_status open_parent(st_graph *graph, mrg_undo *undo, sluice_error *
 {
     st_log *log = NULL;
     st_reach *parent = &undo->parent_place;
-    summary commit;
+    st_commit_summary commit;
     PF_TRY(st_view_place(graph, st_snapshot_view(undo->commit), &undo->place, err));
     if (undo->place.generation == 1 && undo->place.index == 0) {
         pf_fail(err, SLUICE_NOT_FOUND, "the first commit has no earlier state, so it cannot be undone");
@@ -160,8 +121,8 @@ static sluice_status open_parent(st_graph *graph, mrg_undo *undo, sluice_error *
         return SLUICE_NOT_FOUND;
     }
     PF_TRY(st_graph_log(graph, undo->place.incarnation, &log, err));
-    PF_TRY(read_summary(graph, log, &undo->place, &commit, err));
-    if (only_moves_rows(commit.kind))
+    PF_TRY(st_place_summarize(graph, log, &undo->place, &commit, err));
+    if (commit.is_maintenance || strcmp(commit.kind, "purge") == 0)
         return fail_only_moved(commit.kind, err);
     memcpy(undo->kind, commit.kind, sizeof undo->kind);
     undo->has_changed_rows = commit.has_changed_rows;
