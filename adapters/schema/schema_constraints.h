@@ -6,7 +6,7 @@
 
 #include "adapters/schema/schema_change.h"
 
-/* Adds a warning for each step that drops or loosens a unique constraint, a check or a cardinality. */
+/* Adds a warning for each step that removes a key, or drops or loosens a unique constraint, a check or a cardinality. */
 sluice_status schema_warn_of_dropped_constraints(const st_schema *older, co_schema_plan *plan, sluice_error *err);
 /* For a caller that allows a loss: withdraws the plan's warnings if it does nothing but drop or loosen constraints.
  * In any other plan, that permission may be meant for a property, and the file may just be older than the constraint. */

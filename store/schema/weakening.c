@@ -45,7 +45,7 @@ static st_unique key_of(const st_type_def *type)
     return (st_unique){.properties = type->key, .count = type->key_count};
 }
 
-static bool has_declared_key(const st_type_def *type)
+bool st_type_has_declared_key(const st_type_def *type)
 {
     return type->key_count > 0 ? !st_has_generated_key(type) : type->edge && type->identity == ST_EDGE_KEYED;
 }
@@ -57,7 +57,7 @@ static bool stays_unique(const type_pair *pair, st_unique before, bool is_key)
     if (!after)
         return false;
     const st_unique key = key_of(after);
-    bool stays = has_declared_key(after) && (is_key || !after->edge) && is_subset(pair, &key, &before);
+    bool stays = st_type_has_declared_key(after) && (is_key || !after->edge) && is_subset(pair, &key, &before);
     for (uint32_t i = 0; !stays && i < after->unique_count; i++)
         stays = !after->uniques[i].lookup && is_subset(pair, &after->uniques[i], &before);
     return stays;
@@ -98,7 +98,7 @@ static bool keeps_rule(const st_schema *newer, const st_rule *rule)
 static st_weakening find_in_type(const type_pair *pair)
 {
     const st_type_def *type = pair->before;
-    if (has_declared_key(type) && !stays_unique(pair, key_of(type), true))
+    if (st_type_has_declared_key(type) && !stays_unique(pair, key_of(type), true))
         return (st_weakening){"the key", type->name, NULL};
     for (uint32_t i = 0; i < type->unique_count; i++)
         if (!type->uniques[i].lookup && !stays_unique(pair, type->uniques[i], false) &&

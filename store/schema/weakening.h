@@ -23,6 +23,8 @@ typedef struct st_weakening {
     const char *type, *property; /* borrowed from the older schema; each may be NULL */
 } st_weakening;
 
+/* Has it a key other than the generated one? For edges, the endpoints alone can be one. */
+bool st_type_has_declared_key(const st_type_def *type);
 /* The first constraint of `older` that `newer` does not keep. */
 st_weakening st_schema_find_weakening(const st_schema *older, const st_schema *newer);
 /* In a closed schema, a unique list covers only its type. This lists the rules of `older` that the schema file `newer` keeps in that

@@ -197,7 +197,7 @@ class Keys(Case):
             (rekey("P", "id"), "1", "2"),
             (retype("id", "int32"), 1, 2),
         ):
-            self.apply(edit)
+            self.apply(edit, allow=() if first else "rule-dropped")
             self.assertEqual(self.graph.verify()["problems"], [])
             self.assertEqual(
                 [tuple(row) for row in self.graph.query("MATCH (:Q)-[:L]->(a)-[k:K]->(b) RETURN a.mail, k.w, b.mail")],
@@ -206,6 +206,21 @@ class Keys(Case):
             if first:
                 self.assertEqual([each.key for each in self.graph.neighbors("P", first, edge="K")], [second])
         self.assertEqual(self.content(), self.content(at=2))
+
+    def test_a_key_is_not_removed_unasked(self) -> None:
+        def unique(*names: str) -> Edit:
+            return lambda types: types["P"].update(unique=[list(names)])
+
+        for is_open in (False, True):
+            self.graph = self.make({**SCHEMA, "open": is_open}, ROWS)
+            self.refused("the key of P", rekey("P", None))
+            self.refused("the key of P", rekey("P", None), retype("id", "string"))
+            self.refused("the key of P", rekey("P", None), unique("id", "mail"))
+            self.refused("the key of L", rekey("L", None))
+            self.apply(rekey("P", None), unique("id"))
+            with self.assertRaisesRegex(sluice.SluiceError, "CONSTRAINT_UNIQUE"):
+                self.graph.load({"P": ROWS["P"][:1]})
+            self.apply(rekey("L", None), allow="rule-dropped")
 
     def test_a_key_that_the_rows_do_not_satisfy_is_refused(self) -> None:
         self.refused("P 2: its age is null|K . -> .: one of its nodes", retype("age", "int64"), rekey("P", "age"))
