@@ -128,6 +128,38 @@ class Linked(ProgramTest):
         self.says("query", "g", "MATCH (s:Shop {id: 1}), (c:City {id: 2}) CREATE (s)-[:IN]->(c)", "--branch", "b")
         self.assertIn("orphan-edge", self.says("merge", "g", "b", status=3))
 
+    def test_a_statement_on_the_edges_of_a_moved_node_is_not_lost_unnoticed(self) -> None:
+        self.begin()
+        self.says("branch", "create", "g", "by-hand")
+        self.says("query", "g", "MATCH (s:Shop {id: 1}) SET s.city = 2", "--branch", "by-hand")
+        self.night({1: (2, 0), 2: (1, 0)})
+        cases = [
+            ("SET s.staff = 9 CREATE (s)-[:IN]->(bern)", "main", True),
+            ("CREATE (s)-[:IN]->(oslo)", "main", True),
+            ("DELETE r", "by-hand", True),
+            ("DELETE r", "main", False),
+            ("DELETE r CREATE (s)-[:IN]->(oslo)", "main", False),
+        ]
+        for number, (change, moved, is_lost) in enumerate(cases):
+            edited = f"b{number}"
+            self.says("branch", "create", "g", edited, "--from", "b")
+            match = "MATCH (s:Shop {id: 1})-[r:IN]->(oslo), (bern:City {id: 3}) "
+            self.says("query", "g", match + change, "--branch", edited)
+            for source, target in (edited, moved), (moved, edited):
+                said = self.says("merge", "g", source, "--into", target, "--dry-run", status=4 if is_lost else 0)
+                self.assertEqual("link-mixed" in said, is_lost, change)
+        self.says("merge", "g", "b0", "--allow", "link-mixed")
+        self.assertEqual(self.cities(), {1: 2, 2: 1})
+
+    def test_the_edge_that_a_sync_makes_for_an_unchanged_column_gives_way(self) -> None:
+        self.begin()
+        self.says("query", "g", "MATCH (s:Shop {id: 1}) SET s.city = 2")
+        self.says("branch", "create", "g", "repaired")
+        self.night({1: (2, 0), 2: (1, 0)}, branch="repaired")
+        self.night({1: (3, 0), 2: (1, 0)})
+        self.says("merge", "g", "repaired")
+        self.assertEqual(self.cities(), {1: 3, 2: 1})
+
     def test_undo(self):
         for choice, city in ("ours-value", 3), ("theirs-value", 1):
             self.begin()

@@ -12,6 +12,10 @@
  * All other changes merge as usual, so an update of an edge is never discarded here. Only the nodes that both sides have
  * touched are judged. If several columns fill one edge type, their values count as one.
  *
+ * A side that has changed the column loses its edges together with its value, in a conflict that the user has settled. A side
+ * that has left the column unchanged has lost no such conflict, so discarding a change of its edges gets a warning. These are
+ * no such changes: replacing an edge by an equal one, deleting one that the other side lacks too, and adding the column's own edge.
+ *
  * A link may refer to a column other than the key. A side's new edge to a node whose value the other side has changed gets the
  * warning too. So does a reference from a side that has never had the link, since neither side has its edge.
  */
@@ -22,6 +26,7 @@
 #include "store/format/json.h"
 #include "store/format/tree.h"
 #include "store/labels/rule_values.h"
+#include "store/schema/labels.h"
 #include "store/state/notes.h"
 
 #define SIDE(side) (1u << (side))
@@ -130,6 +135,12 @@ void mrg_narrow_disputes(const mrg_links *links, co_merge_result *result)
 
 /* ---- one edge ---- */
 
+/* The discarded changes of one side to equal edges, at a node whose column that side has left unchanged. */
+typedef struct edge_tally {
+    int64_t gain; /* insertions minus deletions */
+    bool loses_insertion, loses_deletion;
+} edge_tally;
+
 typedef struct following {
     mrg_job *job;
     const mrg_links *links;
@@ -138,8 +149,10 @@ typedef struct following {
     st_row_set *decided[MRG_ANCESTORS]; /* ids of the edges that become as on that side, present or absent */
     pf_number_map added; /* the target's new edges where both sides have the merged value: hash -> position in: */
     PF_ARRAY(uint64_t) added_ids;
+    pf_number_map tallied; /* for the side and the base at hand: hash of an edge -> position in: */
+    PF_ARRAY(edge_tally) tallies;
     pf_buffer text;
-    bool has_third_value;
+    bool has_third_value, loses_change;
 } following;
 
 static sluice_status find_node(const following *all, st_snapshot *snapshot, st_element edge, st_element *ret_node,
@@ -147,6 +160,15 @@ static sluice_status find_node(const following *all, st_snapshot *snapshot, st_e
 {
     PF_TRY(st_table_reader_get(snapshot, all->node->table, &ret_node->reader, err));
     return st_join_first(&(st_join_side){.reader = edge.reader, .use = ST_RUN_FROM}, edge.place,
+                         &(st_join_side){.reader = ret_node->reader, .use = ST_RUN_KEY}, &ret_node->place, err);
+}
+
+static sluice_status find_target(const following *all, st_snapshot *snapshot, st_element edge, st_element *ret_node,
+                                 sluice_error *err)
+{
+    const st_type_def *type = &mrg_schema(all->job)->types[all->table->type->to];
+    PF_TRY(st_table_reader_get(snapshot, type->table, &ret_node->reader, err));
+    return st_join_first(&(st_join_side){.reader = edge.reader, .use = ST_RUN_TO}, edge.place,
                          &(st_join_side){.reader = ret_node->reader, .use = ST_RUN_KEY}, &ret_node->place, err);
 }
 
@@ -165,16 +187,21 @@ static sluice_status compare_references(const following *all, st_element a, st_e
     return SLUICE_OK;
 }
 
+static sluice_status hash_edge(following *all, st_element edge, uint64_t *ret_hash, sluice_error *err)
+{
+    st_row_cursor at = {.reader = edge.reader};
+    sluice_status status = st_row_cursor_move(&at, edge.place, err);
+    if (status == SLUICE_OK)
+        status = mrg_hash_values(all->job, all->table, &at, &all->text, ret_hash, err);
+    st_row_cursor_close(&at);
+    return status;
+}
+
 /* Keeps the target's copy of an edge that both sides have inserted. The target's edges come first. */
 static sluice_status pair_edge(following *all, uint32_t side, st_element edge, uint64_t id, sluice_error *err)
 {
-    st_row_cursor at = {.reader = edge.reader};
     uint64_t hash = 0;
-    sluice_status status = st_row_cursor_move(&at, edge.place, err);
-    if (status == SLUICE_OK)
-        status = mrg_hash_values(all->job, all->table, &at, &all->text, &hash, err);
-    st_row_cursor_close(&at);
-    PF_TRY(status);
+    PF_TRY(hash_edge(all, edge, &hash, err));
     const size_t equal = pf_number_map_find(&all->added, hash);
     if (side == MRG_TARGET && equal == PF_NO_POSITION) {
         PF_TRY(pf_number_map_add(&all->added, hash, all->added_ids.count, err));
@@ -186,7 +213,138 @@ static sluice_status pair_edge(following *all, uint32_t side, st_element edge, u
     return st_row_set_add(all->decided[MRG_TARGET], id, err);
 }
 
-static sluice_status judge_edge(following *all, uint32_t side, st_element edge, bool is_new, sluice_error *err)
+/* Sets *found if this state has the edge too. */
+static sluice_status seek_edge(const following *all, st_snapshot *snapshot, st_element edge, bool *found,
+                               sluice_error *err)
+{
+    st_join_side edges = {.use = ST_RUN_KEY};
+    uint64_t place = ST_NOWHERE;
+    PF_TRY(st_table_reader_get(snapshot, all->table->type->table, &edges.reader, err));
+    PF_TRY(st_join_first(&(st_join_side){.reader = edge.reader, .use = ST_RUN_KEY}, edge.place, &edges, &place, err));
+    *found |= place != ST_NOWHERE;
+    return SLUICE_OK;
+}
+
+static sluice_status has_properties(const following *all, st_element edge, bool *ret_has, sluice_error *err)
+{
+    const st_type_def *type = all->table->type;
+    *ret_has = false;
+    for (uint32_t i = 0; i < type->property_count && !*ret_has; i++) {
+        const char *name = type->properties[i].name;
+        st_row_key cell;
+        if (name[0] == '_' && strcmp(name, ST_PROPERTY_EXTRA) != 0)
+            continue;
+        PF_TRY(mrg_read_cell(edge.reader, edge.place, all->table->ends + i, &cell, err));
+        *ret_has = !st_column_is_null(cell.columns[0], cell.row);
+    }
+    return SLUICE_OK;
+}
+
+/* Sets *found if the node's column holds the target's value, and no list. */
+static sluice_status match_reference(const mrg_link *link, st_element node, st_element target, bool *found,
+                                     sluice_error *err)
+{
+    const st_type_def *type = target.reader->type;
+    st_row_key reference, value;
+    bool is_same = false;
+    if (link->referenced < 0 && type->key_count != 1)
+        return SLUICE_OK;
+    const uint32_t referenced = link->referenced < 0 ? type->key[0] : (uint32_t)link->referenced;
+    PF_TRY(mrg_read_cell(node.reader, node.place, link->column, &reference, err));
+    PF_TRY(mrg_read_cell(target.reader, target.place, referenced, &value, err));
+    if (!st_type_has_items(reference.columns[0]->type) && !st_column_is_null(reference.columns[0], reference.row))
+        PF_TRY(mrg_same_converted(&reference, &value, &is_same, err));
+    *found |= is_same;
+    return SLUICE_OK;
+}
+
+static sluice_status count_down(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    int64_t *left = context;
+    (void)fragment, (void)position, (void)err;
+    *stop = --*left < 0;
+    return SLUICE_OK;
+}
+
+/* Is this the edge that a sync of the side makes from the node's column? It leads to the node that the column names, it has no
+ * properties, and its node has at most one edge for each linked column. */
+static sluice_status is_made_by_link(const following *all, uint32_t side, st_element node, st_element edge,
+                                     bool *ret_is_made, sluice_error *err)
+{
+    const st_join_side outgoing = {.reader = edge.reader, .use = ST_RUN_FROM};
+    st_element target;
+    int64_t spare_columns = 0;
+    bool is_named = false, has_values = false;
+    PF_TRY(find_target(all, mrg_shown_side(all->job, side), edge, &target, err));
+    for (size_t i = 0; i < all->links->count && target.place != ST_NOWHERE; i++) {
+        if (all->links->items[i].edges != all->table->type)
+            continue;
+        spare_columns++;
+        PF_TRY(match_reference(&all->links->items[i], node, target, &is_named, err));
+    }
+    PF_TRY(st_join_row(&outgoing, edge.place, &outgoing, count_down, &spare_columns, err));
+    PF_TRY(has_properties(all, edge, &has_values, err));
+    *ret_is_made = is_named && spare_columns >= 0 && !has_values;
+    return SLUICE_OK;
+}
+
+static sluice_status find_tally(following *all, st_element edge, edge_tally **ret_tally, sluice_error *err)
+{
+    uint64_t hash = 0;
+    PF_TRY(hash_edge(all, edge, &hash, err));
+    size_t position = pf_number_map_find(&all->tallied, hash);
+    if (position == PF_NO_POSITION) {
+        position = all->tallies.count;
+        PF_TRY(PF_ARRAY_PUSH(&all->tallies, err, (edge_tally){0}));
+        PF_TRY(pf_number_map_add(&all->tallied, hash, position, err));
+    }
+    *ret_tally = &all->tallies.items[position];
+    return SLUICE_OK;
+}
+
+/* Counts an insertion or deletion that the merge discards, unless the side has changed the node's column too. */
+static sluice_status tally_discarded(following *all, st_snapshot *base, uint32_t side, st_element edge, bool is_new,
+                                     sluice_error *err)
+{
+    st_element before, own;
+    edge_tally *tally = NULL;
+    bool is_unchanged = false, is_shared = false, is_made = false;
+    PF_TRY(find_node(all, base, edge, &before, err));
+    PF_TRY(find_node(all, mrg_shown_side(all->job, side), edge, &own, err));
+    PF_TRY(compare_references(all, before, own, &is_unchanged, err));
+    if (!is_unchanged || own.place == ST_NOWHERE)
+        return SLUICE_OK;
+    PF_TRY(find_tally(all, edge, &tally, err));
+    PF_TRY(
+        seek_edge(all, mrg_shown_side(all->job, side == MRG_TARGET ? MRG_SOURCE : MRG_TARGET), edge, &is_shared, err));
+    if (!is_new) {
+        tally->gain--;
+        tally->loses_deletion |= is_shared;
+        return SLUICE_OK;
+    }
+    if (++tally->gain <= 0) /* the deletions came first */
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < all->job->base_count; i++)
+        if (mrg_rows(&all->job->bases[i]) != base)
+            PF_TRY(seek_edge(all, mrg_rows(&all->job->bases[i]), edge, &is_shared, err));
+    PF_TRY(is_made_by_link(all, side, own, edge, &is_made, err));
+    tally->loses_insertion |= !is_shared && !is_made;
+    return SLUICE_OK;
+}
+
+/* Sets loses_change from the tallies, and empties them. */
+static void close_tallies(following *all)
+{
+    for (size_t i = 0; i < all->tallies.count; i++) {
+        const edge_tally *tally = &all->tallies.items[i];
+        all->loses_change |= tally->loses_insertion || (tally->loses_deletion && tally->gain < 0);
+    }
+    all->tallies.count = 0;
+    pf_number_map_clear(&all->tallied);
+}
+
+static sluice_status judge_edge(following *all, st_snapshot *base, uint32_t side, st_element edge, bool is_new,
+                                sluice_error *err)
 {
     st_element merged, own;
     bool agrees[MRG_ANCESTORS];
@@ -200,6 +358,9 @@ static sluice_status judge_edge(following *all, uint32_t side, st_element edge, 
         PF_TRY(find_node(all, mrg_shown_side(all->job, each), edge, &own, err));
         PF_TRY(compare_references(all, merged, own, &agrees[each], err));
     }
+    const bool is_discarded = agrees[MRG_TARGET] != agrees[MRG_SOURCE] && !agrees[side];
+    if (is_discarded && merged.place != ST_NOWHERE) /* otherwise the user has chosen to delete the node */
+        PF_TRY(tally_discarded(all, base, side, edge, is_new, err));
     if (agrees[MRG_TARGET] != agrees[MRG_SOURCE])
         return is_new || !agrees[side]
                    ? st_row_set_add(all->decided[agrees[MRG_SOURCE] ? MRG_SOURCE : MRG_TARGET], id, err)
@@ -267,10 +428,11 @@ static sluice_status judge_side(following *all, st_snapshot *base, uint32_t side
     for (unsigned i = 0; i < 2; i++) {
         st_row_iterator rows = {.set = i ? changes.to : changes.from};
         for (uint64_t place, step = 0; st_row_next(&rows, &place); step++) {
-            PF_GOTO(status, done, judge_edge(all, side, (st_element){readers[i], place}, i == 1, err));
+            PF_GOTO(status, done, judge_edge(all, base, side, (st_element){readers[i], place}, i == 1, err));
             PF_GOTO(status, done, mrg_step(all->job, step, err));
         }
     }
+    close_tallies(all);
 done:
     st_diff_rows_free(&candidates);
     st_diff_rows_free(&touched);
@@ -300,6 +462,12 @@ static sluice_status settle_edges(following *all, sluice_error *err)
         PF_TRY(st_row_set_add_set(table->settled, all->decided[side], err));
     PF_TRY(st_row_set_remove_set(table->conceded, all->decided[MRG_TARGET], err));
     PF_TRY(st_row_set_add_set(table->conceded, all->decided[MRG_SOURCE], err));
+    if (all->loses_change)
+        PF_TRY(ad_warn(
+            &all->job->result->remaining, AD_WARN_LINK_MIXED, err,
+            "one side has added or deleted edges %s of rows of %s whose references only the other side has "
+            "changed, and the merge would discard that change; afterwards, repeat the statements on those edges",
+            table->type->name, all->node->name));
     if (!all->has_third_value)
         return SLUICE_OK;
     return ad_warn(&all->job->result->remaining, AD_WARN_LINK_MIXED, err,
@@ -316,6 +484,8 @@ sluice_status mrg_settle_links(mrg_job *job, const mrg_links *links, mrg_table *
         st_row_set_free(all.decided[side]);
     pf_number_map_free(&all.added);
     PF_ARRAY_FREE(&all.added_ids);
+    pf_number_map_free(&all.tallied);
+    PF_ARRAY_FREE(&all.tallies);
     pf_buffer_free(&all.text);
     return status;
 }
@@ -330,15 +500,6 @@ typedef struct reference_check {
     bool is_mixed;
 } reference_check;
 
-static sluice_status find_target(const reference_check *check, st_snapshot *snapshot, st_element edge,
-                                 st_element *ret_node, sluice_error *err)
-{
-    const st_type_def *type = &mrg_schema(check->all.job)->types[check->link->edges->to];
-    PF_TRY(st_table_reader_get(snapshot, type->table, &ret_node->reader, err));
-    return st_join_first(&(st_join_side){.reader = edge.reader, .use = ST_RUN_TO}, edge.place,
-                         &(st_join_side){.reader = ret_node->reader, .use = ST_RUN_KEY}, &ret_node->place, err);
-}
-
 /* An edge is wrong if its node keeps the side's reference, and its target does not keep the side's value. */
 static sluice_status check_new_edge(reference_check *check, st_element edge, sluice_error *err)
 {
@@ -348,7 +509,7 @@ static sluice_status check_new_edge(reference_check *check, st_element edge, slu
     bool is_same = false;
     for (unsigned i = 0; i < 2; i++) {
         PF_TRY(find_node(&check->all, states[i], edge, &nodes[i], err));
-        PF_TRY(find_target(check, states[i], edge, &targets[i], err));
+        PF_TRY(find_target(&check->all, states[i], edge, &targets[i], err));
     }
     PF_TRY(compare_references(&check->all, nodes[0], nodes[1], &is_same, err));
     if (!is_same || targets[1].place == ST_NOWHERE)
