@@ -7,6 +7,8 @@
 #include "adapters/mutate/mutate_bind.h"
 #include "store/schema/grow.h"
 #include "store/value/point.h"
+#include "worker/ingest/hints.h"
+#include "worker/ingest/natural.h"
 #include "worker/ingest/spelling.h"
 
 /* The text within a tag if the type holds that value exactly, and otherwise the node. */
@@ -25,6 +27,23 @@ static const st_node *untagged(st_type type, const st_node *json)
     return holds ? json->first : json;
 }
 
+/* Refuses an integer, or an array with one, that the floats of this type would round. */
+static sluice_status check_rounding(st_type type, const st_node *json, sluice_error *err)
+{
+    char shown[WK_SHOWN_ROOM];
+    if (json->kind == ST_NODE_ARRAY && st_type_has_items(type)) {
+        for (const st_node *item = json->first; item; item = item->next)
+            PF_TRY(check_rounding(st_type_item(type), item, err));
+        return SLUICE_OK;
+    }
+    if (!json->text || !wk_float_rounds_integer(type, json->text, json->length))
+        return SLUICE_OK;
+    return pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a value is not of its column's type",
+                           "%s does not convert exactly to %s; give the property a type that holds it, or append .0 to "
+                           "store the nearest float",
+                           wk_shown(json->text, json->length, shown), st_type_name(type));
+}
+
 sluice_status mut_value_read(st_type type, const st_node *json, bool spelled, st_datum_room *room, st_datum *ret_value,
                              sluice_error *err)
 {
@@ -32,6 +51,7 @@ sluice_status mut_value_read(st_type type, const st_node *json, bool spelled, st
     if (!st_type_accepts(type, json->kind))
         return pf_fail(err, SLUICE_CONSTRAINT_TYPE, "%s is not a valid %s", st_node_kind_name(json->kind),
                        st_type_name(type));
+    PF_TRY(check_rounding(type, json, err));
     if (spelled && json->text && type != ST_JSON)
         return wk_parse_spelled(&(wk_spelling){0}, false, type, (st_text_style){0},
                                 (st_datum){json->text, json->length}, room, ret_value, err);

@@ -148,7 +148,7 @@ class ArrowInput(ProgramTest):
         for width in ("int8", "int16", "int32", "int64", "uint8", "uint16", "uint32", "uint64"):
             for name in ("i32", "i64", "u64"):
                 self.case(name, getattr(pyarrow, width)(), whole, whole)
-        self.case("f64", pyarrow.int64(), [2**53 + 1, -1], [2.0**53, -1.0])
+        self.case("f64", pyarrow.int64(), [2**53 + 2, -1], [2.0**53 + 2, -1.0])
         halves = [0.0, -0.5, 65504.0, 2.0**-24, 1.0009765625, float("inf")]
         packed = pyarrow.py_buffer(b"".join(struct.pack("<e", half) for half in halves))
         as_float32 = [0.0, -0.5, 65504.0, 5.9604645e-08, 1.0009766, "Infinity"]

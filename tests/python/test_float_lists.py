@@ -3,6 +3,7 @@
 import itertools
 import math
 import os
+import tempfile
 import unittest
 from typing import Any
 from unittest import mock
@@ -39,6 +40,32 @@ class FloatLists(unittest.TestCase):
         graph = self.create("list<float32>?")  # as doubles, both numbers lie halfway between 1 and the next float32
         graph.mutate('{"op": "insert", "node": "D", "set": {"v": [1.000000059604644775, 1.000000059604644776]}}')
         self.assertEqual(graph.to_arrow("D")["v"].to_pylist(), [[1, 1 + 2**-23]])
+
+    def test_frames_and_mutations_round_no_integer(self) -> None:
+        odds = {"float64": 2**53 + 1, "float32": 2**24 + 1, "list<float32>": -(2**24) - 1, "vector<2>": 2**24 + 1}
+        for column, odd in odds.items():
+            graph = self.create(column + "?")
+            rounded, exact, real = (n if column.startswith("float") else [3, n] for n in (odd, odd + 1, float(odd)))
+            refusal = f"{odd}.* does not convert exactly"
+            for name in "type:D", ":D":
+                with self.subTest(column=column, name=name), self.assertRaisesRegex(sluice.SluiceError, str(odd)):
+                    graph.load({name: pyarrow.table({"v": [rounded]})})
+            with self.assertRaisesRegex(sluice.SluiceError, refusal):
+                graph.load({"type:D": [{"v": str(rounded)}]})
+            with self.assertRaisesRegex(sluice.SluiceError, refusal):
+                graph.mutate([{"op": "insert", "node": "D", "set": {"v": rounded}}])
+            for value in exact, real:
+                graph.load({":D": pyarrow.table({"v": [value]})})
+                graph.mutate([{"op": "insert", "node": "D", "set": {"v": value}}])
+            stored = graph.to_arrow("D")["v"].to_pylist()
+            self.assertEqual(len(stored), 4)
+            self.assertIn(exact, stored)
+
+    def test_a_later_import_rounds_no_integer(self) -> None:
+        path = os.path.join(self.enterContext(tempfile.TemporaryDirectory(dir=".")), "G")
+        sluice.import_graph(path, {"P": pyarrow.table({"id": [1], "f": [1.5]})}, workers=0)
+        with self.assertRaisesRegex(sluice.SluiceError, "9007199254740993.* does not convert exactly to float64"):
+            sluice.import_graph(path, {"P": pyarrow.table({"id": [2], "f": [2**53 + 1]})}, workers=0)
 
     def upsert_by_label(self, column: str, kind: pyarrow.DataType) -> list[Any]:
         """One type has a column for `v`, and the other has a string there. Neither has one for `w`."""

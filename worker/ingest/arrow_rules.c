@@ -30,8 +30,8 @@ enum {
 const wk_arrow_rule wk_arrow_rules[RULES + 1] = {
     [NULLS] = {"null", "EEEEEEEEEE", NULL},
     [BOOL] = {"bool", "E-------E-", NULL},
-    [BOOL8] = {"`arrow.bool8`", "ECNC----E-", NULL},
-    [INTEGER] = {"integers", "-CNC----E-", "give the property a type that holds the value"},
+    [BOOL8] = {"`arrow.bool8`", "ECCC----E-", NULL},
+    [INTEGER] = {"integers", "-CCC----E-", "give the property a type that holds the value"},
     [FLOAT] = {"floats", "0CNC0000E0", "give the property the type float64, or round the column first"},
     [DECIMAL] = {"decimals", "-CCCE---E-", "give the property a decimal type that holds the value, or string"},
     [TEXT] = {"text", "PPPPCPPPPP", NULL},

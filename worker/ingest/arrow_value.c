@@ -8,6 +8,7 @@
 #include "store/schema/convert.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
+#include "worker/ingest/natural.h"
 #include <math.h>
 #include <string.h>
 
@@ -398,6 +399,29 @@ static sluice_status from_list_with_nul(st_type type, const st_arrow_value *valu
     return SLUICE_OK;
 }
 
+/* Sets the fault if the value is an integer, or a list with one, that the floats of this type would round. */
+static sluice_status check_rounding(const wk_target *target, st_type type, const st_arrow_value *value, wk_fault *fault,
+                                    sluice_error *err)
+{
+    const uint64_t all_exact = UINT64_C(1) << (type == ST_FLOAT64 ? 53 : 24);
+    char text[ST_SCALAR_TEXT_MAX];
+    size_t length = 0;
+
+    if (value->class == ST_CLASS_LIST && st_arrow_field_class(value->items->field) != ST_CLASS_FLOATING)
+        for (uint64_t i = 0; i < value->length && !fault->present; i++) {
+            st_arrow_value item;
+            PF_TRY(st_arrow_get(value->items, value->u64 + i, &item, err));
+            PF_TRY(check_rounding(target, type, &item, fault, err));
+        }
+    if (value->class == ST_CLASS_UNSIGNED && value->u64 > all_exact)
+        length = st_format_u64(value->u64, text);
+    if (value->class == ST_CLASS_SIGNED && (value->i64 > (int64_t)all_exact || value->i64 < -(int64_t)all_exact))
+        length = st_format_i64(value->i64, text);
+    if (length > 0 && wk_float_rounds_integer(type, text, length))
+        wk_refuse_rounded(target, type, text, length, fault);
+    return SLUICE_OK;
+}
+
 sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arrow_value *value, uint64_t *bytes,
                            wk_fault *fault, sluice_error *err)
 {
@@ -422,6 +446,12 @@ sluice_status wk_arrow_put(wk_rows *rows, const wk_target *target, const st_arro
                     "give the property a type that holds the value, such as decimal(38,%d), or cast the column first",
                     value->scale > 0 ? value->scale : 0);
         return SLUICE_OK;
+    }
+    const st_type item = st_type_has_items(type) ? st_type_item(type) : type;
+    if (value->class != ST_CLASS_FLOATING && (item == ST_FLOAT32 || item == ST_FLOAT64)) {
+        PF_TRY(check_rounding(target, item, value, fault, err));
+        if (fault->present)
+            return SLUICE_OK;
     }
     if (type == ST_STRING || type == ST_BYTES || type == ST_JSON)
         *bytes += datum.length;

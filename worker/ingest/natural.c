@@ -428,8 +428,32 @@ static bool is_rounded_integer(st_type type, const char *text, size_t length, bo
             islessgreater(printed, wide));
 }
 
+/* In every spelling of a list, the items are separated by bytes that no number has. */
+static size_t item_length(const char *text, const char *end)
+{
+    const char *at = text;
+    while (at < end && (is_digit(*at) || memchr("+-.eE", *at, 5)))
+        at++;
+    return (size_t)(at - text);
+}
+
+static bool has_rounded_item(st_type item, const char *text, size_t length)
+{
+    if (item != ST_FLOAT64 && item != ST_FLOAT32)
+        return false;
+    for (size_t at = 0, size; at < length; at += size + 1) {
+        size = item_length(text + at, text + length);
+        if (!memchr(text + at, '.', size) && wk_float_rounds_integer(item, text + at, size))
+            return true;
+    }
+    return false;
+}
+
+/* For a list or vector of floats, any item counts. */
 bool wk_float_rounds_integer(st_type type, const char *text, size_t length)
 {
+    if (st_type_has_items(type))
+        return has_rounded_item(st_type_item(type), text, length);
     if (type != ST_FLOAT64 && type != ST_FLOAT32)
         return false;
     return length > (type == ST_FLOAT64 ? EXACT_DIGITS : 7) && is_rounded_integer(type, text, length, false);
@@ -444,15 +468,6 @@ void wk_refuse_rounded(const wk_target *target, st_type type, const char *text, 
     wk_rows_refuse(fault, SLUICE_CONSTRAINT_TYPE, target->name, message);
     wk_hint(fault, "make the property a decimal or a string, with `schema apply` or in a plan");
     fault->reason = PF_REASON_UNFIT_PROPERTY;
-}
-
-/* In every spelling of a list, the items are separated by bytes that no number has. */
-static size_t item_length(const char *text, const char *end)
-{
-    const char *at = text;
-    while (at < end && (is_digit(*at) || memchr("+-.eE", *at, 5)))
-        at++;
-    return (size_t)(at - text);
 }
 
 /* Of field i, which was just stored as a float of this type, or as a list or vector of them. */

@@ -91,7 +91,7 @@ static bool is_changed(const bind_state *binder, uint32_t column)
     const wk_cell *cell = &table->cells[column];
     const st_type item = st_type_has_items(field->type) ? st_type_item(field->type) : field->type;
 
-    if (cell->kind != WK_CELL_STORED && wk_float_rounds_integer(field->type, cell->text, cell->length))
+    if (wk_float_rounds_integer(field->type, cell->text, cell->length))
         return true;
     if (field->exact && cell->kind == WK_CELL_LIST && item == ST_STRING && !field->parts.typed)
         return natural_type(table, column) != field->type;
