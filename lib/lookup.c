@@ -10,6 +10,7 @@
 #include "store/fragment/cells.h"
 #include "store/labels/element_text.h"
 #include "store/labels/source.h"
+#include "store/schema/extra.h"
 #include "store/value/scalar.h"
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,7 @@ struct sluice_rows {
     st_table_reader *reader;
     uint32_t *columns; /* properties */
     uint32_t width, fragments;
+    bool spills;      /* the type may have values outside their columns */
     bool *any;        /* per column: its name ended in ANY_KIND */
     int32_t *places;  /* per fragment and column: where it stands there; NOT_LOOKED_UP, ABSENT */
     pf_buffer *texts; /* per column: the text of a decimal or list */
@@ -37,7 +39,7 @@ struct sluice_rows {
 enum { NOT_LOOKED_UP = -2, ABSENT = -1 };
 enum { COPIES_BYTES = 16 << 20 };
 
-/* Other callers read the member of their column's kind, so they get null for a value that does not fit it. */
+/* Other callers read the member of their column's kind, so their lookup fails at a value that does not fit it. */
 #define ANY_KIND ":any"
 
 static int find_any_kind(const st_type_def *type, const char *name)
@@ -53,6 +55,7 @@ static int find_any_kind(const st_type_def *type, const char *name)
 static sluice_status choose_columns(sluice_rows *rows, const char *const *columns, size_t count, sluice_error *err)
 {
     const st_type_def *type = rows->type;
+    rows->spills = st_extra_column(type) >= 0;
     rows->width = columns ? (uint32_t)count : type->property_count;
     if (columns && count > type->property_count)
         return pf_fail(err, SLUICE_USAGE, "more columns than the type has properties");
@@ -229,6 +232,17 @@ static sluice_status read_spilled(sluice_rows *rows, uint64_t place, uint32_t i,
     return SLUICE_OK;
 }
 
+static sluice_status refuse_spilled(const sluice_rows *rows, uint32_t i, sluice_error *err)
+{
+    const st_property *property = &rows->type->properties[rows->columns[i]];
+    pf_fail_private(err, SLUICE_CONSTRAINT_TYPE, "a stored value is not of its column's type",
+                    "this row's value of %s.%s is not of the column's type, %s", rows->type->name, property->name,
+                    st_type_name(property->type));
+    pf_hint(err, "name the column \"%s" ANY_KIND "\" in sluice_rows_open, and check the kind of each value",
+            property->name);
+    return SLUICE_CONSTRAINT_TYPE;
+}
+
 sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t members, sluice_value *ret_values,
                               bool *ret_found, sluice_error *err)
 {
@@ -249,8 +263,11 @@ sluice_status sluice_rows_get(sluice_rows *rows, const sluice_value *key, size_t
     st_fragment_locate(opened, position, &batch, &row);
     for (uint32_t i = 0; i < rows->width; i++) {
         PF_TRY(read_value(rows, fragment, opened, batch, row, i, &ret_values[i], err));
-        if (rows->any[i] && ret_values[i].kind == SLUICE_NULL)
-            PF_TRY(read_spilled(rows, ST_PLACE(fragment, position), i, &ret_values[i], err));
+        if (!rows->spills || ret_values[i].kind != SLUICE_NULL)
+            continue;
+        PF_TRY(read_spilled(rows, ST_PLACE(fragment, position), i, &ret_values[i], err));
+        if (!rows->any[i] && ret_values[i].kind != SLUICE_NULL)
+            return refuse_spilled(rows, i, err);
     }
     return SLUICE_OK;
 }

@@ -206,21 +206,27 @@ class MixedValues(ProgramTest):
 
     def test_lookups_in_c(self) -> None:
         library = ctypes.CDLL(support.package.LIBRARY)
-        graph, snapshot, rows = (ctypes.c_void_p() for _ in range(3))
+        graph, snapshot, rows, plain = (ctypes.c_void_p() for _ in range(4))
         self.assertEqual(library.sluice_open(os.fsencode(self.path("G")), 0, ctypes.byref(graph), None), 0)
         self.addCleanup(library.sluice_close, graph)
         self.assertEqual(library.sluice_snapshot_open(graph, None, None, ctypes.byref(snapshot), None), 0)
         self.addCleanup(library.sluice_snapshot_close, snapshot)
         one, value = ctypes.c_size_t(1), ctypes.create_string_buffer(32)
-        columns = (ctypes.c_char_p * 2)(b"v:any", b"v")
-        library.sluice_rows_open(snapshot, b"P", columns, ctypes.c_size_t(2), ctypes.byref(rows), None)
-        self.addCleanup(library.sluice_rows_close, rows)
+        for handle, name in (rows, b"v:any"), (plain, b"v"):
+            library.sluice_rows_open(snapshot, b"P", (ctypes.c_char_p * 1)(name), one, ctypes.byref(handle), None)
+            self.addCleanup(library.sluice_rows_close, handle)
         found = []
         for key in self.graph.to_arrow(":P").sort_by("k")["_id"].to_pylist():
-            library.sluice_rows_get(rows, struct.pack("IIq", 2, 0, key), one, value, (ctypes.c_bool * 1)(), None)
+            lookup = struct.pack("IIq", 2, 0, key), one, value, (ctypes.c_bool * 1)()
+            self.assertEqual(library.sluice_rows_get(rows, *lookup, None), 0)
             kind, length, item = struct.unpack_from("II" + "q?qQdP"[value.raw[0]], value)
-            self.assertEqual(value.raw[16], 2 if kind == 2 else 0)  # the plain name keeps its column's kind
             found.append(ctypes.string_at(item, length).decode() if kind == 5 else item if kind else None)
+            error = ctypes.create_string_buffer(1 << 16)
+            if library.sluice_rows_get(plain, *lookup, error) == 0:  # the plain name gives only its column's kind
+                self.assertIn((kind, value.raw[0]), [(0, 0), (2, 2)])
+            else:
+                self.assertNotIn(kind, (0, 2))
+                self.assertIn(b'"v:any"', error.raw)
         self.assertEqual(repr(found), repr(VALUES))
 
     def test_long_fractions_are_rounded_once(self) -> None:
