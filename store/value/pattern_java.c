@@ -3,7 +3,8 @@
  *
  *   \uXXXX, \0ooo       \x{...}
  *   \p{NAME}            Java's names; POSIX's are ASCII unless the flag U is set
- *   flags d, u and U    dropped; under U, \w \d \s and \b are written out
+ *   line ends           CR, LF and CR LF, also in a pattern that is not Java's; only LF if the flag d is set anywhere
+ *   flags u and U       dropped; under U, \w \d \s and \b are written out
  *   [a[b]], [a&&b]      alternatives and lookaheads, since PCRE2 has no nested classes
  *   [\w-.]              a hyphen that makes no range is escaped
  */
@@ -19,6 +20,7 @@
 #define DEPTH_MAX 250u /* PCRE2's */
 #define WORD      "\\p{L}\\p{M}\\p{Nd}\\p{Nl}\\p{Pc}\\x{200c}\\x{200d}"
 #define SCRIPT    (PCRE2_MINOR >= 40 ? "sc:" : "") /* since then, a bare name means the script's extensions */
+#define LINE_ENDS "(*ANYCRLF)"                     /* (*ANY) would add VT and FF, which end no line in Java */
 
 enum { UNICODE_CLASSES = 1, COMMENTS = 2 };
 
@@ -26,6 +28,7 @@ typedef struct translation {
     const char *at;
     pf_buffer out;
     unsigned flags;
+    bool has_unix_lines;
     sluice_status status; /* the first failure; INPUT_SYNTAX: the pattern is not Java's */
 } translation;
 
@@ -265,6 +268,7 @@ static bool put_flags(translation *t)
     for (bool on = true; t->at < end; t->at++) {
         const unsigned flag = *t->at == 'U' ? UNICODE_CLASSES : *t->at == 'x' ? COMMENTS : 0;
         on &= *t->at != '-';
+        t->has_unix_lines |= on && *t->at == 'd';
         t->flags = on ? t->flags | flag : t->flags & ~flag;
         put_bytes(t, t->at, !strchr("duU", *t->at));
     }
@@ -286,7 +290,7 @@ static void put_pattern(translation *t)
             t->flags = outer[--depth];
             copy(t, 1);
         } else if (*t->at == '#' && t->flags & COMMENTS) {
-            copy(t, strcspn(t->at, "\n"));
+            copy(t, strcspn(t->at, t->has_unix_lines ? "\n" : "\r\n"));
         } else if (take(&t->at, "[")) {
             put_class(t, 0);
         } else if (t->flags & UNICODE_CLASSES && (take(&t->at, "\\b") || take(&t->at, "\\B"))) {
@@ -303,14 +307,31 @@ static void put_pattern(translation *t)
     put_bytes(t, "", 1);
 }
 
-sluice_status st_pattern_compile_java(const char *text, st_pattern_use use, st_pattern **ret_pattern, sluice_error *err)
+static void put_verbatim(translation *t)
+{
+    put_bytes(t, t->at, strlen(t->at) + 1);
+}
+
+/* Compiles the pattern that `write` makes of the text. */
+static sluice_status compile(const char *text, void (*write)(translation *), st_pattern_use use,
+                             st_pattern **ret_pattern)
 {
     translation t = {.at = text};
-    put_pattern(&t);
+    put(&t, LINE_ENDS);
+    write(&t);
+    const size_t start = t.has_unix_lines ? strlen(LINE_ENDS) : 0;
     if (t.status == SLUICE_OK)
-        t.status = st_pattern_compile_for((const char *)t.out.data, use, ret_pattern, NULL);
+        t.status = st_pattern_compile_for((const char *)t.out.data + start, use, ret_pattern, NULL);
     pf_buffer_free(&t.out);
-    if (t.status == SLUICE_INPUT_SYNTAX)
+    return t.status;
+}
+
+sluice_status st_pattern_compile_java(const char *text, st_pattern_use use, st_pattern **ret_pattern, sluice_error *err)
+{
+    sluice_status status = compile(text, put_pattern, use, ret_pattern);
+    if (status == SLUICE_INPUT_SYNTAX)
+        status = compile(text, put_verbatim, use, ret_pattern);
+    if (status == SLUICE_INPUT_SYNTAX) /* for an error that counts the characters of the user's text */
         return st_pattern_compile_for(text, use, ret_pattern, err);
-    return t.status == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
+    return status == SLUICE_OK ? SLUICE_OK : pf_fail_memory(err);
 }

@@ -29,6 +29,11 @@ JAVA = (  # pattern, a text that matches, one that does not
     (r"(?U)[^\W\d]", "é", "٣"),
     (r"\Q[\u0041\E\\u0041", r"[\u0041\u0041", "[AA"),
     ("(?x) [a b] # [\n\\u0041", "bA", " A"),
+    ("a.b", "a\fb", "a\rb"),
+    ("(?s)a..b", "a\r\nb", "a\rb"),
+    ("(?d)a.b", "a\rb", "a\nb"),
+    (r"(?m)a$\s+^b", "a\r\nb", "a b"),
+    ("(?x)a # [\r\\u0041", "aA", "a"),
 )
 PCRE2 = (
     (r"[[:alpha:]_]+", "xy_", ":"),
@@ -39,6 +44,8 @@ PCRE2 = (
     (r"(*UCP)\w\p{Han}", "é中", "éa"),
     (r"\p{Greek}\p{Lowercase}\N", "αéa", "aéa"),
     (r"(?x)a[ ]b", "a b", "ab"),
+    (r"(?P<x>a).b", "a b", "a\rb"),
+    (r"(*LF)a.b", "a\rb", "a\nb"),
 )
 
 
@@ -75,6 +82,12 @@ class Unicode(unittest.TestCase):
             with self.subTest(case[0]):
                 result = self.graph.query("RETURN $c[1] =~ $c[0], $c[2] =~ $c[0]", {"c": list(case)})
                 self.assertEqual(result.all(), [(True, False)])
+
+    def test_only_a_line_feed_ends_a_line_in_a_check(self) -> None:
+        checked = {"properties": {"s": "string"}, "checks": {"s": {"pattern": "a.b"}}}
+        with sluice.Graph.temporary({"nodes": {"P": checked}}) as graph:
+            graph.query("CREATE (:P {s: $s})", {"s": "a\rb"})
+            self.assertRaises(sluice.SluiceError, graph.query, "CREATE (:P {s: $s})", {"s": "a\nb"})
 
 
 if __name__ == "__main__":
