@@ -55,7 +55,7 @@ static int find_any_kind(const st_type_def *type, const char *name)
 static sluice_status choose_columns(sluice_rows *rows, const char *const *columns, size_t count, sluice_error *err)
 {
     const st_type_def *type = rows->type;
-    rows->spills = st_extra_column(type) >= 0;
+    rows->spills = st_type_spills(type);
     rows->width = columns ? (uint32_t)count : type->property_count;
     if (columns && count > type->property_count)
         return pf_fail(err, SLUICE_USAGE, "more columns than the type has properties");

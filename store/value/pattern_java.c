@@ -312,13 +312,13 @@ static void put_verbatim(translation *t)
     put_bytes(t, t->at, strlen(t->at) + 1);
 }
 
-/* Compiles the pattern that `write` makes of the text. */
-static sluice_status compile(const char *text, void (*write)(translation *), st_pattern_use use,
+/* Compiles the pattern that `emit` makes of the text. */
+static sluice_status compile(const char *text, void (*emit)(translation *), st_pattern_use use,
                              st_pattern **ret_pattern)
 {
     translation t = {.at = text};
     put(&t, LINE_ENDS);
-    write(&t);
+    emit(&t);
     const size_t start = t.has_unix_lines ? strlen(LINE_ENDS) : 0;
     if (t.status == SLUICE_OK)
         t.status = st_pattern_compile_for((const char *)t.out.data + start, use, ret_pattern, NULL);

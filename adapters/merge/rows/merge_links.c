@@ -230,9 +230,9 @@ static sluice_status has_properties(const following *all, st_element edge, bool 
     const st_type_def *type = all->table->type;
     *ret_has = false;
     for (uint32_t i = 0; i < type->property_count && !*ret_has; i++) {
-        const char *name = type->properties[i].name;
+        const bool is_generated_key = type->properties[i].name[0] == '_' && st_type_key_has(type, i);
         st_row_key cell;
-        if (name[0] == '_' && strcmp(name, ST_PROPERTY_EXTRA) != 0)
+        if (is_generated_key)
             continue;
         PF_TRY(mrg_read_cell(edge.reader, edge.place, all->table->ends + i, &cell, err));
         *ret_has = !st_column_is_null(cell.columns[0], cell.row);
