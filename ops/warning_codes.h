@@ -67,7 +67,7 @@ typedef enum op_risk { OP_ADVICE, OP_MISREAD, OP_UNITED, OP_DROPPED } op_risk;
     X(TERMS_UNITED, "terms-united", UNITED, "Different terms of RDF are merged under one name.") \
     X(MAP_AS_POINT, "map-as-point", MISREAD, "Restored maps become points.") \
     X(RULES_CHANGED, "rules-changed", ADVICE, "A merge changes the merge rules of its target.") \
-    X(RULE_DROPPED, "rule-dropped", DROPPED, "A schema file drops a merge rule or a unique constraint, or drops or loosens a check or a cardinality.") \
+    X(RULE_DROPPED, "rule-dropped", DROPPED, "A schema file drops a key, a unique constraint or a merge rule, or drops or loosens a check or a cardinality.") \
     X(RULE_UNUSED, "rule-unused", ADVICE, "A merge rule names a property that the schema does not list.") \
     X(ALREADY_UNDONE, "already-undone", ADVICE, "The commit was undone before, so nothing changes.") \
     X(NOTHING_UNDONE, "nothing-undone", ADVICE, "The commit changed no rows, so nothing changes.") \

@@ -25,8 +25,8 @@ extern "C" {
 /* The types of a schema, in fewer kinds: int32, int64, date (days) and timestamp (microseconds, both since 1970) are
  * int64; float32 and float64 real; string text; row ids of types without key uint64.
  * A vector is bytes: its floats, aligned. json is text. So are decimals and lists (as JSON), but their text is valid only
- * until the handle's next call. A value that does not fit its column is null. Under a name like "price:any" it is a
- * number, a bool, or text that is valid until the next call too. */
+ * until the handle's next call. A value that does not fit its column fails the lookup with CONSTRAINT_TYPE. Under a name
+ * like "price:any" it is a number, a bool, or text that is valid until the next call too. */
 typedef enum sluice_value_kind {
     SLUICE_NULL,
     SLUICE_BOOL,
