@@ -53,6 +53,17 @@ static int get_schema(struct ArrowArrayStream *outer, struct ArrowSchema *out)
     return inner_result(stream, stream->inner.get_schema(&stream->inner, out));
 }
 
+/* An engine that runs a second query on a shared stream would take its end for an empty result. */
+static int read_next(guarded_stream *stream, bool is_shared, struct ArrowArray *out)
+{
+    if (stream->ended && is_shared)
+        return refuse(stream, "this scan was already read to its end (USAGE); scan again, or in Python use table() or "
+                              "to_arrow(), which can be read repeatedly");
+    const int error_number = inner_result(stream, stream->inner.get_next(&stream->inner, out));
+    stream->ended = error_number == 0 && !out->release;
+    return error_number;
+}
+
 static int get_next(struct ArrowArrayStream *outer, struct ArrowArray *out)
 {
     guarded_stream *stream = outer->private_data;
@@ -67,8 +78,7 @@ static int get_next(struct ArrowArrayStream *outer, struct ArrowArray *out)
     lib_guard_lock(guard);
     bool reread = stream->ended;
     int error_number = guard->exclusive ? refuse(stream, "a write's callback read a stream of the same handle (USAGE)")
-                                        : inner_result(stream, stream->inner.get_next(&stream->inner, out));
-    stream->ended = error_number == 0 && !out->release;
+                                        : read_next(stream, guard->sharer != 0, out);
     lib_guard_unlock(guard);
     if (reread && graph->reread)
         graph->reread();

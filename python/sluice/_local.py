@@ -16,7 +16,6 @@ import itertools
 import json
 import os
 import tempfile
-import warnings
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
@@ -25,7 +24,7 @@ from ._call import Call, Handle, Pool, c_text
 from ._dicts import Encoder
 from ._frames import list_point_columns
 from ._cancel import requested
-from ._library import ffi, lib, missing, string
+from ._library import ffi, lib, string
 from ._operation import REPORTING, Operation
 from ._paths import search
 from ._sources import Input, frame, json_lines
@@ -46,9 +45,6 @@ _SHORT_READS = ("branch_list", "checkpoint_list", "imports_show", "log", "search
 _LONG_READS = ("describe", "diff", "export", "history", "scan", "snapshot_diff", "status", "verify")
 _OVER_STORED_ROWS = ("index", "optimize", "schema_apply", "verify")
 _TRAVERSALS = ("neighbors", "path")
-_WARN_OF_REREAD = None if missing else ffi.callback("void(void)", lambda: warnings.warn(
-    "this scan was already read to its end and has no more rows; to query rows repeatedly, use to_arrow()",
-    RuntimeWarning, stacklevel=2))
 
 
 def _are_large(inputs: Iterable[Input]) -> bool:
@@ -109,7 +105,7 @@ class Local:
 
         self._writer = created or open_handle()
         self.reader = open_handle()
-        Call().run(lib.sluice_share_streams, self.reader, _WARN_OF_REREAD)
+        Call().run(lib.sluice_share_streams, self.reader, ffi.NULL)
         self._writable = write
         on_s3 = isinstance(path, str) and path.startswith("s3://")
         self._path = str(path) if on_s3 else os.path.realpath(path)

@@ -86,12 +86,14 @@ def _hop_from_json(line: Document) -> Hop:
 
 def read_through_file(write: Callable[[IO[bytes]], Any]) -> pyarrow.RecordBatchReader:
     """Maps the Arrow stream that `write` puts into a temporary file."""
-    import pyarrow.ipc
+    import pyarrow
+
+    from ._mapped_scan import MappedScan
 
     with tempfile.TemporaryFile(dir=scratch_directory()) as file:
         write(file)
         file.flush()
-        return pyarrow.ipc.open_stream(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)))
+        return MappedScan(pyarrow.py_buffer(mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)))
 
 
 def query_request(text: str, parameters: Mapping[str, Any] | None, *, timeout: float | None = None,

@@ -18,7 +18,6 @@ import tempfile
 import threading
 import unittest
 import uuid
-import warnings
 from functools import partial
 from unittest import mock
 
@@ -283,21 +282,34 @@ class Frames(Case):
             for key in (1, 2, 3):
                 self.assertEqual(graph.get("P", key, typed=True), {**row, "id": key, "v": [0.5, 2]})
 
-    def test_a_table_can_be_queried_repeatedly_and_a_scan_warns(self):
+    def test_a_table_can_be_queried_repeatedly(self):
         self.graph.load({"P": nodes(3)})
         database = duckdb.connect()
         database.register("p", self.graph.to_arrow("P"))
         for _ in range(2):
             self.assertEqual(database.sql("select count(*) from p a join p b using (id)").fetchall(), [(3,)])
-        database.register("p", self.graph.scan("P"))
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("always", RuntimeWarning)
-            self.assertEqual((database.sql("select count(*) from p").fetchall(), caught), ([(3,)], []))
-            try:
-                database.sql("select count(*) from p").fetchall()
-                self.assertIn("to_arrow", str(caught[0].message))
-            except duckdb.InvalidInputException as refusal:  # from version 2 on
-                self.assertIn("already been consumed", str(refusal))
+
+    def test_a_second_read_of_a_scan_is_never_empty(self) -> None:
+        self.graph.load({"P": nodes(3)})
+        readers = {
+            "read_all": lambda rows: len(rows.read_all()),
+            "batches": lambda rows: sum(map(len, rows)),
+            "pandas": lambda rows: len(rows.read_pandas()),
+            "pyarrow": lambda rows: len(pyarrow.table(rows)),
+            "polars": lambda rows: len(polars.DataFrame(rows)),
+            "duckdb": lambda rows: len(duckdb.connect().register("p", rows).sql("from p").fetchall()),
+        }
+        for name, count in readers.items():
+            for scan in self.graph.scan, self.graph.sorted_scan:
+                with self.subTest(name, scan=scan.__name__):
+                    rows = scan("P")
+                    self.assertEqual(count(rows), 3)
+                    try:
+                        again = count(rows)
+                    except Exception as error:
+                        self.assertRegex(str(error), "already read to its end|already been consumed")
+                    else:
+                        self.assertEqual(again, 3)
 
     def test_a_graph_is_created_from_frames(self):
         data = {"City": pandas.DataFrame({"id": ["a", "b"], "area": [1.5, None]}),
