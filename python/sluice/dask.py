@@ -29,15 +29,15 @@ from .results import Receipt, Reject
 _dask: Any = dask  # its functions are not typed
 
 
-def _partitions(graph: Graph, branch: str | None, type: str, source: Any) -> Iterator[Any]:
+def _partitions(graph: Graph, branch: str | None, type: str, source: Any, client: Any) -> Iterator[Any]:
     if hasattr(source.__class__, "to_delayed"):  # a Dask frame or bag; a delayed value itself has every attribute
-        kinds = _parsed_columns(graph, branch, type, source) if hasattr(source.__class__, "iterrows") else {}
-        yield from (_dask.delayed(_check_text)(part, kinds) if kinds else part for part in source.to_delayed())
+        is_frame = hasattr(source.__class__, "iterrows")
+        yield from _frame_partitions(graph, branch, type, source, client) if is_frame else source.to_delayed()
     elif isinstance(source, (list, tuple)) and not source:
         raise ValueError("an empty list is no source of rows; pass an empty table to load none")
     elif isinstance(source, (list, tuple)) and not isinstance(source[0], Mapping):
         for item in source:
-            yield from _partitions(graph, branch, type, item)
+            yield from _partitions(graph, branch, type, item, client)
     else:
         yield os.fspath(source) if issubclass(source.__class__, os.PathLike) else source
 
@@ -76,17 +76,24 @@ def _types_named(schema: Mapping[str, Any], name: str) -> list[Mapping[str, Any]
             if labels.intersection([*each.get("labels", [each.get("label", own)]), *each.get("other_labels", ())])]
 
 
-def _parsed_columns(graph: Graph, branch: str | None, type: str, source: Any) -> dict[Any, str]:
-    """By default Dask replaces every Python object in a frame with its text, which may be parsed as another value."""
-    texts = {_loosely(name): name for name, kind in source.dtypes.items() if str(kind) in ("string", "str")}
+def _frame_partitions(graph: Graph, branch: str | None, type: str, frame: Any, client: Any) -> list[Any]:
+    """By default Dask replaces every Python object in a frame with its text. Where that cannot be undone, the text
+    would be stored as a string, or may be parsed as another value."""
+    from ._dask_objects import refuse_converted, with_objects
+
+    frame = with_objects(frame)
+    texts = {_loosely(name): name for name, kind in frame.dtypes.items() if str(kind) in ("string", "str")}
     if not texts or _dask.config.get("dataframe.convert-string", None) is False:
-        return {}
+        return list(frame.to_delayed())
     with graph.snapshot(branch) as snapshot:
         schema = snapshot.schema()
-    kinds = [(_loosely(name), spec if isinstance(spec, str) else spec["type"])
+    kinds = [(_loosely(name), (spec if isinstance(spec, str) else spec["type"]).rstrip("?"))
              for each in _types_named(schema, type) for name, spec in each.get("properties", {}).items()]
-    return {texts[name]: kind.rstrip("?") for name, kind in kinds
-            if name in texts and kind.startswith(("bytes", "list", "vector", "json"))}
+    declared = {name for name, _ in kinds}
+    refuse_converted(frame, [column for name, column in texts.items() if name not in declared], client)
+    parsed = {texts[name]: kind for name, kind in kinds
+              if name in texts and kind.startswith(("bytes", "list", "vector", "json"))}
+    return [_dask.delayed(_check_text)(part, parsed) if parsed else part for part in frame.to_delayed()]
 
 
 def _is_exact(text: str) -> bool:
@@ -200,7 +207,8 @@ def load(
             raise
 
     parts = [(type, rows) for type, source in data.items()
-             for rows in _without_repeats(type, _partitions(graph, branch, type, source), strict_fields(strict, allow))]
+             for rows in _without_repeats(type, _partitions(graph, branch, type, source, client),
+                                          strict_fields(strict, allow))]
     with DistributedLoad(graph, len(parts), branch=branch, operation=operation) as job:
         tasks = [
             _dask.delayed(_stage, pure=False)(job.location, job.ticket, number, type, rows, flags)

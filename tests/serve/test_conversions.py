@@ -301,7 +301,7 @@ class Conversions(ApiTest):
     def test_text_that_dask_made_of_objects_is_refused(self) -> None:
         for type, value in (("bytes", b"abcd"), ("list<float64>", numpy.array([1 / 3]))):
             with dask.config.set({"dataframe.convert-string": None}):
-                frame = dask.dataframe.from_pandas(pandas.DataFrame({"id": [1], "x": [value]}), npartitions=1)
+                frame = dask.dataframe.from_pandas(pandas.DataFrame({"id": [1], "x": [value]}), npartitions=1).persist()
                 self.assertRaisesRegex(
                     sluice.SluiceError, "column x: .*convert-string", sluice.dask.load, self.graph, {TYPES[type]: frame}
                 )
@@ -315,8 +315,36 @@ class Conversions(ApiTest):
             with self.subTest(value), dask.config.set({"dataframe.convert-string": None}):
                 key = next(self.numbers)
                 frame = dask.dataframe.from_pandas(pandas.DataFrame({"id": [key], "x": [value]}), npartitions=1)
-                sluice.dask.load(self.graph, {TYPES[type]: frame})
+                sluice.dask.load(self.graph, {TYPES[type]: frame.persist()})
                 self.assertEqual(self.graph.get(TYPES[type], key)["x"], stored)
+
+    def test_dask_stores_objects_as_pandas_does(self) -> None:
+        self.enterContext(dask.config.set({"dataframe.convert-string": None}))
+        graph = self.enterContext(sluice.Graph.create(self.path("open")))
+        rows = pandas.DataFrame({
+            "id": [1, 2, 3], "name": ["a", None, "c"], "tags": [["x"], None, ["y", "z"]], "map": [{"a": 1}, None, {}],
+            "day": [date(2020, 1, 2), None, date(2021, 3, 4)], "price": [Decimal("1.50"), None, Decimal("2.25")]})
+        graph.load({"Pandas": rows})
+
+        def stored(label: str) -> list[Any]:
+            return [list(row) for row in graph.query(f"MATCH (n:{label}) RETURN properties(n) ORDER BY n.id")]
+
+        frame = dask.dataframe.from_pandas(rows, npartitions=3)
+        delayed = dask.dataframe.from_delayed([dask.delayed(rows)], meta=rows.head(0))
+        mapped = dask.dataframe.from_map(lambda i: rows[i:i + 1], range(3), meta=rows.head(0))
+        joined = dask.dataframe.concat([frame[frame.id < 3], frame[frame.id == 3]]).repartition(npartitions=2)
+        reshaped = frame.assign(key=frame.id * 1, other=0).drop(columns=["id", "other"]).rename(columns={"key": "id"})
+        for number, source in enumerate([frame, delayed, mapped, joined, reshaped]):
+            with self.subTest(number):
+                sluice.dask.load(graph, {f":Dask{number}": source})
+                self.assertEqual(stored(f"Dask{number}"), stored("Pandas"))
+
+        # With the objects, these computations could have other results.
+        for chosen in frame[frame.day == "2020-01-02"], delayed.map_partitions(pandas.DataFrame.head, 1):
+            with self.assertRaisesRegex(sluice.SluiceError, "column tags: .*convert-string"):
+                sluice.dask.load(graph, {"T": chosen})
+            sluice.dask.load(graph, {"T": chosen[["id", "name"]]})
+        self.assertEqual(stored("T"), [[{"id": 1, "name": "a"}]] * 2)
 
     def test_errors_in_dicts_name_the_dict_and_the_column(self) -> None:
         name, rejects = TYPES["int32"], []
