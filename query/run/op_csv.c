@@ -41,13 +41,6 @@ static sluice_status refuse(qy_run *run, const loading *load, const char *safe, 
 
 /* ---- the header ---- */
 
-static qy_value column_of(const qy_expr *read)
-{
-    if (read->kind == QY_X_LITERAL)
-        return read->value;
-    return qy_string(read->name.text, read->name.length);
-}
-
 static bool is_same_name(qy_value a, qy_value b)
 {
     return a.length == b.length && memcmp(a.text, b.text, a.length) == 0;
@@ -56,7 +49,7 @@ static bool is_same_name(qy_value a, qy_value b)
 static bool is_read(const qy_clause *clause, qy_value name)
 {
     QY_EACH (read, clause->arguments)
-        if (is_same_name(column_of(*read), name))
+        if (is_same_name(qy_csv_column(*read), name))
             return true;
     return false;
 }
@@ -104,20 +97,21 @@ static sluice_status check_spelling(qy_run *run, const qy_clause *clause, loadin
     return status;
 }
 
-/* A statement may rely on null for an optional column, so one that is simply absent gets only a warning. */
+/* A statement may rely on null for an optional column, so one that is simply absent gets only a warning here (csv_absent.c). */
 static sluice_status check_columns(qy_run *run, const qy_clause *clause, loading *load)
 {
     qy_value absent = qy_null();
     bool has_one = false;
 
     QY_EACH (read, clause->arguments) {
-        if (qy_map_find(load->header, column_of(*read))) {
+        if (qy_map_find(load->header, qy_csv_column(*read))) {
             has_one = true;
             continue;
         }
-        PF_TRY(check_spelling(run, clause, load, column_of(*read)));
+        PF_TRY(check_spelling(run, clause, load, qy_csv_column(*read)));
+        PF_TRY(qy_note_absent_column(run, *read));
         if (absent.kind == QY_NULL)
-            absent = column_of(*read);
+            absent = qy_csv_column(*read);
     }
     if (absent.kind == QY_NULL)
         return SLUICE_OK;

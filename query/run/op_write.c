@@ -233,6 +233,8 @@ static sluice_status store_assignment(qy_run *run, const qy_update *update, cons
     const bool is_number = qy_has_kind(a->value, QY_NUMBERS);
     if (is_number && (update->is_increment || (update->is_first_increment && qy_is_new(element))))
         return qy_graph_increment(run->graph, element, a->name, a->value, run->cx.err);
+    if (a->value.kind == QY_NULL)
+        PF_TRY(qy_check_removal(run, element, a->name, update->value));
     PF_TRY(qy_graph_set(run->graph, element, a->name, a->value, run->cx.err));
     if (!may_accumulate(update, a->value) || (!update->is_increment && update->sources.count == 0))
         return SLUICE_OK;
@@ -287,6 +289,7 @@ static sluice_status set_properties(qy_run *run, const qy_update *update)
         PF_TRY(qy_graph_properties(run->graph, qy_ref_of(map), QY_READ_VALUES, run->cx.arena, &map, run->cx.err));
     if (map.kind != QY_MAP)
         return qy_fail_kind(run, "a map of properties", map);
+    PF_TRY(qy_check_removals(run, qy_ref_of(element), map, update->value));
     PF_TRY(qy_graph_set_all(run->graph, qy_ref_of(element), map, update->kind == QY_U_REPLACE, run->cx.err));
     QY_EACH (read, update->sources)
         PF_TRY(note_derived_entries(run, update, qy_ref_of(element), map, *read));

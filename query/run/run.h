@@ -71,7 +71,8 @@ struct qy_run {
     qy_plan *plan;
     qy_options options;
     qy_pacer printing;
-    const char *warning; /* the first of a procedure */
+    const char *warning;     /* the first of a procedure */
+    qy_exprs absent_columns; /* the reads of columns that a file of LOAD CSV has lacked; in `arena` */
     qy_pitfalls pitfalls;
     pf_arena arena;
     pf_ledger *ledger;    /* the graph's */
@@ -193,6 +194,16 @@ sluice_status qy_fail_kind(qy_run *run, const char *expected, qy_value found);
 sluice_status qy_start_slice(qy_run *run, qy_op *op, qy_state *s);
 /* Rewinds the inner chains, and zeroes s->next and s->count. */
 sluice_status qy_start_inner(qy_run *run, qy_op *op, qy_state *s, bool *keep);
+
+/* ---- csv_absent.c ---- */
+
+/* `read` is one of the arguments of LOAD CSV. */
+qy_value qy_csv_column(const qy_expr *read);
+sluice_status qy_note_absent_column(qy_run *run, qy_expr *read);
+/* Before the null that `source` has given is assigned to a property. */
+sluice_status qy_check_removal(qy_run *run, qy_ref element, qy_name *property, const qy_expr *source);
+/* Likewise for the nulls in a map of properties. */
+sluice_status qy_check_removals(qy_run *run, qy_ref element, qy_value map, const qy_expr *source);
 
 /* ---- op_anchor.c ---- */
 

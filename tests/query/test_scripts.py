@@ -72,6 +72,37 @@ class LoadCsv(Case):
         said = self.done("query", "G", "LOAD CSV WITH HEADERS FROM 'a.csv' AS r WITH r AS s RETURN s.a, s.b").err
         self.assertIn("a.csv has no column `b`", said)
 
+    def test_a_missing_column_removes_no_stored_value(self) -> None:
+        self.write("in/a.csv", "id,empty\n1,")
+        self.ask("CREATE (:P {id: '1', x: 5})")
+        begin = "LOAD CSV WITH HEADERS FROM 'a.csv' AS r MERGE (n:P {id: r.id}) "
+        for change in (
+            "SET n.x = r.gone",
+            "SET n.x = toInteger(trim(r['gone'])) + 1",
+            "SET n.x = coalesce(r.gone, r.lost)",
+            "SET n.x = CASE r.gone WHEN 'Y' THEN 1 END",
+            "SET n += {y: 1, x: r.gone}",
+            "SET n = r {.id, .x}",
+            "WITH n, r.gone AS v WITH n, [each IN split(v, ';') | each] AS v SET n.x = v",
+            "WITH DISTINCT n, {x: r.gone} AS m SET n += m",
+            "CALL (n, r) { SET n.x = r.gone } IN TRANSACTIONS",
+        ):
+            with self.subTest(change), self.assertRaisesRegex(sluice.SluiceError, "no column `(gone|x)`, so the"):
+                self.ask(begin + change)
+        for change, value in (
+            ("SET n.y = r.gone", 5),
+            ("SET n.x = coalesce(r.gone, n.x)", 5),
+            ("WITH * WHERE r.gone IS NOT NULL SET n.x = r.gone", 5),
+            ("SET n.y = r.gone, n.x = r.empty", None),
+            ("SET n.x = coalesce(r.gone, null)", None),
+            ("SET n.x = CASE WHEN r.gone IS NULL THEN r.empty ELSE r.gone END", None),
+            ("SET n.y = r.gone REMOVE n.x", None),
+        ):
+            with self.subTest(change):
+                self.ask("MATCH (n:P) SET n.x = 5")
+                self.ask(begin + change)
+                self.assertEqual(self.ask("MATCH (n:P) RETURN n.x"), [[value]])
+
     def test_a_file_that_does_not_fit_its_statement_commits_nothing(self) -> None:
         named, indexed, whole = "{id: r.id, name: r.first_name}", "{id: r['id'], name: r['first_name']}", "r"
         for content, properties, said in [
