@@ -8,6 +8,7 @@
  */
 #include "adapters/revert/revert.h"
 #include "adapters/common/commit.h"
+#include "adapters/common/revert_mark.h"
 #include "adapters/common/schema_check.h"
 #include "adapters/common/unique_ids.h"
 #include "adapters/registry.h"
@@ -22,6 +23,8 @@
 #include "store/schema/grow.h"
 #include "store/schema/points.h"
 #include "store/state/notes.h"
+#include "store/state/trailer.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -201,6 +204,14 @@ static sluice_status check_steps(const revert_job *job, st_graph *graph, sluice_
     return maintenance < origin.steps ? SLUICE_OK : fail_only_maintenance(graph, log, place, origin.steps, err);
 }
 
+static sluice_status mark_restored(st_delta *delta, const pf_id *restored, sluice_error *err)
+{
+    char id[PF_ID_TEXT], line[sizeof AD_REVERT_MARK + PF_ID_TEXT];
+    pf_id_text(restored, id);
+    (void)snprintf(line, sizeof line, AD_REVERT_MARK "%s\n", id);
+    return st_trailer_put(delta, line, err);
+}
+
 static sluice_status plan_restoring(revert_job *job, co_write *write, sluice_error *err)
 {
     if (!job->target)
@@ -223,6 +234,7 @@ static sluice_status plan_restoring(revert_job *job, co_write *write, sluice_err
         return SLUICE_OK;
     if (schema_moves)
         write->delta.new_schema = schema;
+    PF_TRY(mark_restored(&write->delta, &target->head, err));
     co_write_restores(write);
     write->reads.reads_head = true;
     write->reads.head = base->head;

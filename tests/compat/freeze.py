@@ -25,7 +25,7 @@ from compat.recording import RELEASES, pack, shape
 # Each has a script freeze_TOPIC.py.
 TOPICS = ("blocks borrowed converted derived dropped failover formats id_ranges imports increments intents joined "
           "ledger links merge_rules notes omitted parts pattern_ids points rdf readings removals repeated replay "
-          "supplied tenants text_marks undo upgrade used_ids").split()
+          "revert supplied tenants text_marks undo upgrade used_ids").split()
 VALUES = {
     "bool": True,
     "int32": -(2**31),

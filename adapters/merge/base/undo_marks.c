@@ -1,11 +1,12 @@
 /*
  * The mark of an undo (undo_marks.h): the text "undo COMMIT". It is the commit's message or, if the user gave another, its
- * trailer (store/state/trailer.h).
+ * trailer (store/state/trailer.h). A plain revert's trailer names the commit that it has restored.
  *
  * Marks keep a sum from being reduced twice, and a source from being deleted. An undo that has lost its trailer to gc, or to
  * recovery by a release up to 0.4.0, counts as a plain revert.
  */
 #include "adapters/merge/base/undo_marks.h"
+#include "adapters/common/revert_mark.h"
 #include "store/log/horizon.h"
 #include "store/state/assignments.h"
 #include "store/state/trailer.h"
@@ -47,6 +48,22 @@ static sluice_status parse_mark(const st_record *record, const st_attachments *a
     return SLUICE_OK;
 }
 
+/* Leaves *restored as it is if the revert has no mark. */
+static sluice_status parse_restored(const st_record *record, const st_attachments *attachments, const st_commit *commit,
+                                    pf_id *restored, sluice_error *err)
+{
+    char id[PF_ID_TEXT] = "";
+    const void *mark = NULL;
+    size_t length = 0;
+    pf_id parsed;
+    PF_TRY(st_trailer_find(record, attachments, commit, AD_REVERT_MARK, &mark, &length, err));
+    if (length >= strlen(AD_REVERT_MARK) + sizeof id - 1)
+        memcpy(id, (const char *)mark + strlen(AD_REVERT_MARK), sizeof id - 1);
+    if (pf_id_parse(id, &parsed))
+        *restored = parsed;
+    return SLUICE_OK;
+}
+
 /* Appends the reverts and undos of a generation, unless gc has dropped it. */
 static sluice_status read_generation(st_log *log, uint64_t number, mrg_undoings *found, sluice_error *err)
 {
@@ -67,6 +84,7 @@ static sluice_status read_generation(st_log *log, uint64_t number, mrg_undoings 
             continue;
         one.is_empty = commit->inserted + commit->updated + commit->deleted == 0;
         PF_GOTO(status, done, parse_mark(&record, &attachments, commit, &one.undone, err));
+        PF_GOTO(status, done, parse_restored(&record, &attachments, commit, &one.restored, err));
         status = PF_ARRAY_PUSH(found, err, one);
     }
 done:

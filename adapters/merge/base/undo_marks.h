@@ -25,6 +25,7 @@ typedef struct mrg_undoing {
     int64_t time_us;
     st_reach place;
     pf_id commit, undone; /* the second is nil for a plain revert */
+    pf_id restored;       /* the commit that a plain revert went back to; nil if that is unknown */
     bool is_empty;        /* it changed no row */
 } mrg_undoing;
 typedef PF_ARRAY(mrg_undoing) mrg_undoings;

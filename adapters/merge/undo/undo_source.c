@@ -4,14 +4,14 @@
  * The commits of such a merge still count as merged, so another merge does not bring them. The source is then the only
  * branch that has their changes.
  *
- * An undo names its commit. A plain revert does not record the state that it restored, so any that follows the source's work
- * counts. So does a commit that changed no row, since it may have dropped a property with its values.
+ * An undo names its commit, and a plain revert the one that it has restored. A revert that lacks this mark counts if it follows
+ * the source's work. A commit that changed no row counts too, since it may have dropped a property with its values.
  */
 #include "adapters/merge/base/merge_history.h"
 #include "adapters/merge/undo/undo_job.h"
 
 typedef struct undone_search {
-    const mrg_job *job;
+    mrg_job *job;
     const mrg_undoings *undos; /* the target's undos and reverts */
     const mrg_undoing *found;  /* one that may have removed work of the source; or NULL */
 } undone_search;
@@ -40,35 +40,79 @@ static sluice_status judge_commit(void *context, const st_reach *place, const st
     return SLUICE_OK;
 }
 
-/* Is work of the source among the ancestors of a revert? It may be if gc has expired the revert's state. */
-static sluice_status may_follow_source(const mrg_job *job, const mrg_undoing *revert, bool *ret_may, sluice_error *err)
+/* Takes the status of opening a snapshot, and closes that. The history stays empty if gc has expired the state. */
+static sluice_status take_history(const mrg_job *job, sluice_status opened, st_snapshot *snapshot, st_history *history,
+                                  sluice_error *err)
 {
-    st_snapshot *snapshot = NULL;
-    st_history history = {0};
-    sluice_status status = st_snapshot_open_commit(job->graph, &revert->place, &snapshot, err);
-    *ret_may = true;
-    if (status == SLUICE_NOT_FOUND) {
+    if (opened == SLUICE_NOT_FOUND) {
         pf_error_clear(err);
         return SLUICE_OK;
     }
-    if (status == SLUICE_OK)
-        status = st_history_of(job->graph, st_snapshot_view(snapshot), &history, err);
-    if (status == SLUICE_OK)
-        *ret_may = st_history_has(&history, &(st_reach){.incarnation = job->source_incarnation});
-    st_history_free(&history);
+    PF_TRY(opened);
+    const sluice_status status = st_history_of(job->graph, st_snapshot_view(snapshot), history, err);
     st_snapshot_close(snapshot);
     return status;
 }
 
-/* Finds the newest plain revert that follows work of the source. One that the source has too makes no difference. */
+/* Is `earlier` a part of `later` that has all of its work of the source? */
+static bool has_same_work(const mrg_job *job, const st_history *earlier, const st_history *later)
+{
+    for (size_t i = 0; i < earlier->count; i++)
+        if (!st_history_has(later, &earlier->items[i]))
+            return false;
+    for (size_t i = 0; i < later->count; i++)
+        if (later->items[i].incarnation == job->source_incarnation)
+            return st_history_has(earlier, &later->items[i]);
+    return false;
+}
+
+/* Did a revert with the history `own` go back over neither the source's work nor an undo? The undo may have brought that work
+ * back, and then hides the commit that had removed it. */
+static sluice_status spares_source(mrg_job *job, const mrg_undoing *revert, const st_history *own, bool *ret_spares,
+                                   sluice_error *err)
+{
+    char id[PF_ID_TEXT];
+    st_snapshot *snapshot = NULL;
+    st_history restored = {0};
+    mrg_undoings passed = {0};
+    pf_id_text(&revert->restored, id);
+    sluice_status status = st_snapshot_open(job->graph, job->write->request->branch, id, &snapshot, err);
+    status = take_history(job, status, snapshot, &restored, err);
+    *ret_spares = status == SLUICE_OK && has_same_work(job, &restored, own);
+    if (*ret_spares)
+        status = mrg_list_reversals(job, own, &restored, &passed, err);
+    for (size_t i = 0; i < passed.count; i++)
+        *ret_spares &= pf_id_is_nil(&passed.items[i].undone);
+    PF_ARRAY_FREE(&passed);
+    st_history_free(&restored);
+    return status;
+}
+
+/* May a revert have removed work of the source? It may if gc has expired its state. */
+static sluice_status may_remove_work(mrg_job *job, const mrg_undoing *revert, bool *ret_may, sluice_error *err)
+{
+    st_snapshot *snapshot = NULL;
+    st_history own = {0};
+    bool spares = false;
+    sluice_status status = st_snapshot_open_commit(job->graph, &revert->place, &snapshot, err);
+    status = take_history(job, status, snapshot, &own, err);
+    const bool follows_work = st_history_has(&own, &(st_reach){.incarnation = job->source_incarnation});
+    if (status == SLUICE_OK && follows_work && !pf_id_is_nil(&revert->restored))
+        status = spares_source(job, revert, &own, &spares, err);
+    *ret_may = own.count == 0 || (follows_work && !spares);
+    st_history_free(&own);
+    return status;
+}
+
+/* Finds the newest plain revert that may have removed work of the source. One that the source has too makes no difference. */
 static sluice_status find_revert(undone_search *search, sluice_error *err)
 {
     for (size_t i = 0; i < search->undos->count && !search->found; i++) {
         const mrg_undoing *one = &search->undos->items[i];
-        bool follows = false;
+        bool may_remove = false;
         if (pf_id_is_nil(&one->undone) && !st_history_has(&search->job->source_history, &one->place))
-            PF_TRY(may_follow_source(search->job, one, &follows, err));
-        if (follows)
+            PF_TRY(may_remove_work(search->job, one, &may_remove, err));
+        if (may_remove)
             search->found = one;
     }
     return SLUICE_OK;
