@@ -220,15 +220,25 @@ void sluice_batch_uint64(sluice_batch *batch, sluice_part part, const char *name
         st_json_unsigned(&batch->json, value);
 }
 
+/* A mutation refuses to round a number that is written as an integer. Larger ones than these get an exponent. */
+static bool looks_like_rounded_integer(double value)
+{
+    return fabs(value) < 1e17 && !islessgreater(value, trunc(value)) && islessgreater(value, (double)(float)value);
+}
+
 void sluice_batch_double(sluice_batch *batch, sluice_part part, const char *name, double value)
 {
     LIB_SCOPED(entered) = enter(batch);
     if (!entered || !begin_value(batch, part, name))
         return;
-    if (isfinite(value))
+    if (looks_like_rounded_integer(value)) { /* other values keep their text, which the digest of a retry covers */
+        char text[32];
+        st_json_raw(&batch->json, text, (size_t)snprintf(text, sizeof text, "%.0f.0", value));
+    } else if (isfinite(value)) {
         st_json_double(&batch->json, value);
-    else
+    } else {
         st_json_text(&batch->json, isnan(value) ? "NaN" : value > 0 ? "Infinity" : "-Infinity");
+    }
 }
 
 void sluice_batch_text(sluice_batch *batch, sluice_part part, const char *name, const char *text, size_t length)
