@@ -160,6 +160,27 @@ class Linked(ProgramTest):
         self.says("merge", "g", "repaired")
         self.assertEqual(self.cities(), {1: 3, 2: 1})
 
+    def test_the_edge_that_a_sync_makes_for_an_item_of_an_unchanged_list_gives_way(self) -> None:
+        def shop(text: str, items: list[int]) -> str:
+            return self.shops({1: (text, 0)}) if text else self.write("Shop.jsonl", {"id": 1, "city": items})
+
+        for form, both, moved in ("[;]", "1; 2", "3;4"), ("[list]", '"[1, 2]"', '"[3, 4]"'), ("", "", ""):
+            with self.subTest(form):
+                shutil.rmtree(self.path("g"), ignore_errors=True)
+                cities = self.write("City.csv", "id,name\n1,Oslo\n3,Bern\n4,Riga\n")
+                link = f"Shop.city=City{form}:IN"
+                self.says("import", "g", cities, shop(both, [1, 2]), "--link", link, "--omit-dangling")
+                self.says("branch", "create", "g", "doubled")
+                self.says("query", "g", "MATCH (s:Shop)-[:IN]->(c) CREATE (s)-[:IN]->(c)", "--branch", "doubled")
+                self.says("branch", "create", "g", "completed")
+                self.says("query", "g", "CREATE (:City {id: 2, name: 'Rome'})", "--branch", "completed")
+                self.says("import", "g", shop(both, [1, 2]), "--mode", "sync", "--branch", "completed")
+                self.says("import", "g", shop(moved, [3, 4]), "--mode", "sync")
+                self.assertIn("link-mixed", self.says("merge", "g", "doubled", status=4))
+                self.says("merge", "g", "completed")
+                with sluice.Graph.open(self.path("g")) as graph:
+                    self.assertEqual(sorted(graph.query(EDGES).single()["edges"]), [3, 4])
+
     def test_undo(self):
         for choice, city in ("ours-value", 3), ("theirs-value", 1):
             self.begin()

@@ -14,7 +14,7 @@
  *
  * A side that has changed the column loses its edges together with its value, in a conflict that the user has settled. A side
  * that has left the column unchanged has lost no such conflict, so discarding a change of its edges gets a warning. These are
- * no such changes: replacing an edge by an equal one, deleting one that the other side lacks too, and adding the column's own edge.
+ * no such changes: replacing an edge by an equal one, deleting one that the other side lacks too, and adding an edge that the column names.
  *
  * A link may refer to a column other than the key. A side's new edge to a node whose value the other side has changed gets the
  * warning too. So does a reference from a side that has never had the link, since neither side has its edge.
@@ -23,9 +23,11 @@
 #include "adapters/merge/base/merge_ruled.h"
 #include "adapters/merge/rows/merge_groups.h"
 #include "adapters/merge/rows/merge_rows.h"
+#include "store/arrow/list.h"
 #include "store/format/json.h"
 #include "store/format/tree.h"
 #include "store/labels/rule_values.h"
+#include "store/schema/convert.h"
 #include "store/schema/labels.h"
 #include "store/state/notes.h"
 
@@ -41,7 +43,7 @@ static uint64_t read_id(const st_node *root, const char *member)
     return id && id->kind == ST_NODE_NUMBER && st_json_text_is_u64(id->text, &value) ? value : 0;
 }
 
-/* Sets `edges` and `referenced`. A property that was converted has a new id, but keeps its name. */
+/* Sets `edges`, `referenced` and the form of a list. A property that was converted has a new id, but keeps its name. */
 static sluice_status read_note(const st_schema *schema, const st_note *note, mrg_link *link, sluice_error *err)
 {
     st_tree *tree = NULL;
@@ -54,6 +56,10 @@ static sluice_status read_note(const st_schema *schema, const st_note *note, mrg
     if (link->edges && link->edges->edge) {
         const st_type_def *target = &schema->types[link->edges->to];
         const st_node *name = st_node_member(root, "target_name");
+        const st_node *items = st_node_member(root, "items");
+        if (items && items->kind == ST_NODE_STRING && items->length == 1)
+            link->separator = items->text[0];
+        link->has_brackets = items && items->kind == ST_NODE_STRING && strcmp(items->text, "list") == 0;
         link->referenced = st_type_find_property_id(target, read_id(root, "target"));
         if (link->referenced < 0 && name && name->kind == ST_NODE_STRING)
             link->referenced = st_type_find_property(target, name->text);
@@ -240,51 +246,109 @@ static sluice_status has_properties(const following *all, st_element edge, bool 
     return SLUICE_OK;
 }
 
-/* Sets *found if the node's column holds the target's value, and no list. */
-static sluice_status match_reference(const mrg_link *link, st_element node, st_element target, bool *found,
-                                     sluice_error *err)
+/* The edges that a node's linked columns allow it, less those that it has. */
+typedef struct edge_budget {
+    const following *all;
+    st_snapshot *side;
+    st_table_reader *edges;
+    uint64_t target; /* the place of a node at the far end */
+    int64_t in_all, to_target;
+} edge_budget;
+
+/* Adds one reference of this type to the budget. `value` is the referenced value of the target, which is not null. */
+static sluice_status add_reference(edge_budget *budget, st_type type, st_datum reference, const st_row_key *value,
+                                   sluice_error *err)
 {
-    const st_type_def *type = target.reader->type;
-    st_row_key reference, value;
-    bool is_same = false;
-    if (link->referenced < 0 && type->key_count != 1)
+    const st_column *column = value->columns[0];
+    st_converter converter = {0};
+    sluice_status status = SLUICE_OK;
+    if (!reference.bytes)
         return SLUICE_OK;
-    const uint32_t referenced = link->referenced < 0 ? type->key[0] : (uint32_t)link->referenced;
-    PF_TRY(mrg_read_cell(node.reader, node.place, link->column, &reference, err));
-    PF_TRY(mrg_read_cell(target.reader, target.place, referenced, &value, err));
-    if (!st_type_has_items(reference.columns[0]->type) && !st_column_is_null(reference.columns[0], reference.row))
-        PF_TRY(mrg_same_converted(&reference, &value, &is_same, err));
-    *found |= is_same;
-    return SLUICE_OK;
+    if (type != column->type)
+        status = st_datum_convert(&converter, type, reference, column->type, &reference, err);
+    budget->in_all++;
+    if (status == SLUICE_OK && reference.bytes)
+        budget->to_target += st_datum_compare(column->type, reference, st_column_datum(column, value->row)) == 0;
+    st_converter_free(&converter);
+    return status;
 }
 
-static sluice_status count_down(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+/* As an import reads an item between separators. An empty one is null. */
+static st_datum trim_item(st_datum item)
 {
-    int64_t *left = context;
-    (void)fragment, (void)position, (void)err;
-    *stop = --*left < 0;
+    const char *text = item.bytes;
+    for (; item.length > 0 && text[0] == ' '; item.length--)
+        text++;
+    while (item.length > 0 && text[item.length - 1] == ' ')
+        item.length--;
+    item.bytes = item.length > 0 ? text : NULL;
+    return item;
+}
+
+/* Adds the references in a cell: its value, or the items of its list. */
+static sluice_status add_references(edge_budget *budget, const mrg_link *link, st_element node, st_element target,
+                                    sluice_error *err)
+{
+    const st_type_def *targets = target.reader->type;
+    st_row_key cell, value;
+    st_datum_room room = {0};
+    st_datum list, item;
+    sluice_status status = SLUICE_OK;
+    if (link->referenced < 0 && targets->key_count != 1)
+        return SLUICE_OK;
+    const uint32_t referenced = link->referenced < 0 ? targets->key[0] : (uint32_t)link->referenced;
+    PF_TRY(mrg_read_cell(node.reader, node.place, link->column, &cell, err));
+    PF_TRY(mrg_read_cell(target.reader, target.place, referenced, &value, err));
+    if (st_column_is_null(cell.columns[0], cell.row) || st_column_is_null(value.columns[0], value.row))
+        return SLUICE_OK;
+    st_type type = cell.columns[0]->type;
+    st_datum references = st_column_datum(cell.columns[0], cell.row);
+    const bool may_be_list = (type == ST_STRING || type == ST_JSON) && (link->separator || link->has_brackets);
+    if (may_be_list && st_datum_parse(ST_LIST_OF(ST_STRING), (st_text_style){.separator = link->separator},
+                                      references.bytes, references.length, &room, &list, NULL) == SLUICE_OK) {
+        type = ST_LIST_OF(ST_STRING);
+        references = list;
+    }
+    if (!st_type_has_items(type))
+        status = add_reference(budget, type, references, &value, err);
+    while (st_type_has_items(type) && status == SLUICE_OK && st_items_next(type, &references, &item)) {
+        if (may_be_list && link->separator)
+            item = trim_item(item);
+        status = add_reference(budget, st_type_item(type), item, &value, err);
+    }
+    pf_buffer_free(&room.buffer);
+    return status;
+}
+
+static sluice_status spend_on_edge(void *context, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    edge_budget *budget = context;
+    st_element target;
+    PF_TRY(find_target(budget->all, budget->side, (st_element){budget->edges, ST_PLACE(fragment, position)}, &target,
+                       err));
+    budget->in_all--;
+    budget->to_target -= target.place == budget->target;
+    *stop = budget->in_all < 0 || budget->to_target < 0;
     return SLUICE_OK;
 }
 
-/* Is this the edge that a sync of the side makes from the node's column? It leads to the node that the column names, it has no
- * properties, and its node has at most one edge for each linked column. */
+/* Is this an edge that a sync of the side makes from the node's columns? It has no properties, and its node has no more edges
+ * than references, neither to its target nor in all. */
 static sluice_status is_made_by_link(const following *all, uint32_t side, st_element node, st_element edge,
                                      bool *ret_is_made, sluice_error *err)
 {
     const st_join_side outgoing = {.reader = edge.reader, .use = ST_RUN_FROM};
+    edge_budget budget = {.all = all, .side = mrg_shown_side(all->job, side), .edges = edge.reader};
     st_element target;
-    int64_t spare_columns = 0;
-    bool is_named = false, has_values = false;
-    PF_TRY(find_target(all, mrg_shown_side(all->job, side), edge, &target, err));
-    for (size_t i = 0; i < all->links->count && target.place != ST_NOWHERE; i++) {
-        if (all->links->items[i].edges != all->table->type)
-            continue;
-        spare_columns++;
-        PF_TRY(match_reference(&all->links->items[i], node, target, &is_named, err));
-    }
-    PF_TRY(st_join_row(&outgoing, edge.place, &outgoing, count_down, &spare_columns, err));
+    bool has_values = false;
+    PF_TRY(find_target(all, budget.side, edge, &target, err));
+    budget.target = target.place;
+    for (size_t i = 0; i < all->links->count && target.place != ST_NOWHERE; i++)
+        if (all->links->items[i].edges == all->table->type)
+            PF_TRY(add_references(&budget, &all->links->items[i], node, target, err));
+    PF_TRY(st_join_row(&outgoing, edge.place, &outgoing, spend_on_edge, &budget, err));
     PF_TRY(has_properties(all, edge, &has_values, err));
-    *ret_is_made = is_named && spare_columns >= 0 && !has_values;
+    *ret_is_made = budget.in_all >= 0 && budget.to_target >= 0 && !has_values;
     return SLUICE_OK;
 }
 

@@ -11,6 +11,8 @@ typedef struct mrg_link {
     uint32_t column;                 /* of `node` */
     int referenced;                  /* the column of the targets that it refers to; -1: their key */
     int unaware;                     /* the side that has never had the link; -1: neither */
+    char separator;                  /* of the items in a text; 0: there is none */
+    bool has_brackets;               /* a text may be a list in brackets */
     bool is_contested;               /* both sides may have changed the nodes or the edges */
 } mrg_link;
 typedef PF_ARRAY(mrg_link) mrg_links;
