@@ -180,8 +180,10 @@ static sluice_status commit(cli_transaction *transaction, cli_run *run, sluice_e
         pf_buffer_free(&call->document);
         return status;
     }
-    if (transaction->changes_schema)
+    if (transaction->changes_schema) {
         call->op = &op_query_schema_def;
+        transaction->kept[0] = '\0'; /* the host commits that in another runner, where a resumption would fail */
+    }
     op_set(call, "op-id")->id = transaction->operation;
     PF_TRY(send_request(transaction, call, err));
     run->served = true;

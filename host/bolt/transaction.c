@@ -269,11 +269,15 @@ static void put_bookmark(bolt_session *session, const st_node *summary, const ch
 
 static sluice_status commit(bolt_session *session, bolt_result *result)
 {
-    const bolt_transaction *transaction = &session->transaction;
+    bolt_transaction *transaction = &session->transaction;
     const op_def *op = changes_schema(transaction) ? &op_query_schema_def : &op_query_write_def;
     /* Under a used operation id it has read an earlier state, and only COMMIT shows whether it is a retry. */
     if (!transaction->writes && !(transaction->keyed && transaction->count > 0))
         return bolt_check_deadline(session);
+    if (changes_schema(transaction)) { /* the host commits that in another runner, where a resumption would fail */
+        free(transaction->kept);
+        transaction->kept = NULL;
+    }
     PF_TRY(bolt_prepare_job(session, BOLT_COMMIT, op, OP_COMMIT_TEXT, "{}"));
     return bolt_run_job(session, BOLT_COMMIT, result);
 }

@@ -47,6 +47,15 @@ class SchemaTransactions(BoltTest):
                 tx.run(INDEX.replace("FOR", "IF NOT EXISTS FOR"))
         self.end()
 
+    def test_a_commit_of_a_constraint_is_no_failed_job(self) -> None:
+        self.host("G")
+        with self.session("G-admin") as session:
+            session.execute_write(lambda tx: tx.run(UNIQUE).consume())  # as execute_query does
+            self.assertEqual(session.run("SHOW CONSTRAINTS").value("name"), ["A_k"])
+        self.end()
+        self.assertNotIn("NOT_FOUND", self.read("log"))
+        self.assertNotIn("job-failed", self.read("log"))
+
 
 if __name__ == "__main__":
     main()

@@ -148,6 +148,7 @@ class ShellTransactions(ManagedTest):  # type: ignore[misc]
         self.assertEqual(self.say(shell).err, "")
         self.assertEqual(self.rows("t", "MATCH (a) RETURN a.v ORDER BY a.v"), [["x"], ["y"]])
         self.assertIn(["by_v"], self.rows("t", "SHOW INDEXES YIELD name"))
+        self.assertNotIn("job-failed", self.read("log"))
 
     def test_unique_checks_can_be_deferred(self) -> None:
         graph = self.create("t")
