@@ -2,11 +2,13 @@
 
 import contextlib
 import json
+import resource
+import select
 import socket
 import struct
 from typing import Any
 
-from bolting import BEGIN, COMMIT, PULL, RECORD, RUN, SUCCESS, BoltTest, entry
+from bolting import BEGIN, COMMIT, DISCARD, FAILURE, PULL, RECORD, RESET, RUN, SUCCESS, BoltTest, entry, message
 from support.program import main
 
 MAGIC = b"\xf5SLF"
@@ -128,6 +130,28 @@ class Frames(BoltTest):
         self.assertEqual(link.receive()["error"]["data"]["code"], "RESOURCE_LIMIT")
         self.assertIsNone(link.receive())
         self.assert_no_smuggled_write()
+
+    def test_the_gateway_replaces_a_link_whose_frame_was_refused(self) -> None:
+        self.host("G")
+        client = self.bare()
+        limits = resource.prlimit(self.server.pid, resource.RLIMIT_NOFILE)
+
+        def is_refused() -> bool:
+            """A large statement brings a descriptor, for which the supervisor has no room."""
+            client.ask(RUN, "RETURN 1", {}, {})  # opens the link
+            client.ask(DISCARD, {"n": -1})
+            resource.prlimit(self.server.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+            client.socket.sendall(message(RUN, "RETURN size($text)", {"text": "long" * 20000}, {}))
+            select.select([client.socket], [], [], 2)  # no reply comes if the link was idle for too long
+            resource.prlimit(self.server.pid, resource.RLIMIT_NOFILE, limits)
+            tag, fields = client.receive()
+            if tag == SUCCESS:
+                client.ask(DISCARD, {"n": -1})
+            return tag == FAILURE and b"descriptors" in fields
+
+        self.until("a frame is refused", is_refused)
+        client.socket.sendall(message(RESET) + message(RUN, "RETURN 1", {}, {}))  # before the link is idle
+        self.assertEqual([client.receive()[0], client.receive()[0]], [SUCCESS, SUCCESS])
 
     def test_lines_in_a_statement_are_no_requests(self) -> None:
         self.host("G")
