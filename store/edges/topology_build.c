@@ -134,8 +134,10 @@ static sluice_status follow_list(job *j, tp_list *list, const st_table_reader *r
 {
     const size_t before = list->fragments.count;
     uint32_t common = list->reader == reader->serial ? (uint32_t)before : 0;
-    uint64_t rows = first_row(list, common);
     PF_ASSERT(common <= reader->list.count);
+    if (common > 0 && list->rows - first_row(list, common - 1) != reader->list.fragments[common - 1].fragment.rows)
+        common--; /* the tail has grown */
+    uint64_t rows = first_row(list, common);
     list->fragments.count = common;
     for (uint32_t i = common; i < reader->list.count; i++) {
         const st_edit_add *add = &reader->list.fragments[i];

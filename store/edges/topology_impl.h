@@ -38,7 +38,7 @@ typedef struct tp_fragment {
 typedef struct tp_list { /* the fragment list that is shown */
     PF_ARRAY(tp_fragment) fragments;
     uint32_t rows;
-    uint64_t reader; /* its serial number; a reader's list only grows */
+    uint64_t reader; /* its serial number; a reader's list changes only at its end */
     uint32_t *pages; /* by row number / TP_PAGE_ROWS (of edges: below the cut): the fragment of its first row */
 } tp_list;
 

@@ -14,6 +14,7 @@
 #include "store/bucket/bucket.h"
 #include "store/graph/caches.h"
 #include "store/index/internal.h"
+#include "store/state/tail.h"
 
 #define FILES_MAX   16384u
 #define MAPPED_MAX  (UINT64_C(16) << 30)
@@ -28,6 +29,7 @@ typedef struct kept_file {
     pf_xxh128 key; /* first, so that a key compares like an entry */
     st_index_file *file;
     int64_t used_ns;
+    uint64_t tail; /* the same for this index of all versions of a tail; 0 for another fragment */
 } kept_file;
 
 typedef struct cache {
@@ -124,10 +126,19 @@ static kept_file *find(const cache *all, pf_xxh128 key)
     return at < all->files.count && pf_xxh128_equal(all->files.items[at].key, key) ? &all->files.items[at] : NULL;
 }
 
+/* Otherwise a search after each commit would fill the cache with the indexes of shorter tails. */
+static void forget_tail(cache *all, uint64_t tail)
+{
+    for (size_t i = tail ? all->files.count : 0; i-- > 0;)
+        if (all->files.items[i].tail == tail)
+            forget(all, &all->files.items[i]);
+}
+
 /* Closes the file on failure. */
-static sluice_status keep(cache *all, pf_xxh128 key, st_index_file **file, sluice_error *err)
+static sluice_status keep(cache *all, pf_xxh128 key, uint64_t tail, st_index_file **file, sluice_error *err)
 {
     const int64_t now = pf_monotonic_ns();
+    forget_tail(all, tail);
     if (!make_room(all, *file, now))
         return SLUICE_OK;
     if (find(all, key))
@@ -139,7 +150,7 @@ static sluice_status keep(cache *all, pf_xxh128 key, st_index_file **file, sluic
     }
     const size_t at = PF_ARRAY_LOWER_BOUND(&all->files, &key, by_key);
     memmove(all->files.items + at + 1, all->files.items + at, (all->files.count++ - at) * sizeof(kept_file));
-    all->files.items[at] = (kept_file){key, *file, now};
+    all->files.items[at] = (kept_file){key, *file, now, tail};
     *total_of(all, *file) += (*file)->map.length;
     if ((*file)->built) {
         pf_budget_reserve(all->budget, (*file)->map.length);
@@ -251,7 +262,8 @@ static sluice_status open_file(const st_index *index, const st_fragment_info *fr
         PF_TRY(build(index, fragment, kept != NULL, ret_file, err));
     else if (!*ret_file && builds == IF_MISSED_OFTEN && index->def->name[0] && is_missed_often(all, key))
         (void)build(index, fragment, kept != NULL, ret_file, NULL); /* else it is still missing */
-    return *ret_file ? keep(all, key, ret_file, err) : SLUICE_OK;
+    const uint64_t origin = st_tail_origin(fragment);
+    return *ret_file ? keep(all, key, origin ? origin ^ index->digest.low : 0, ret_file, err) : SLUICE_OK;
 }
 
 sluice_status st_index_open(const st_index *index, const st_fragment_info *fragment, st_index_file **ret_file,

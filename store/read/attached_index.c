@@ -6,6 +6,7 @@
  */
 #include "store/read/attached_index.h"
 #include "platform/check.h"
+#include "store/state/tail.h"
 #include <stdlib.h>
 
 #define FIRST_SLOTS 16u
@@ -18,9 +19,9 @@ typedef struct slot {
 struct st_attached_index {
     st_run_use use;
     uint32_t unique;
-    uint32_t known;   /* fragments of the list that it has */
-    uint64_t rows;    /* of the attached ones among them */
-    pf_buffer staged; /* the numbers of the others */
+    st_list_cursor end; /* of the rows that it has */
+    uint64_t rows;      /* those of attached fragments */
+    pf_buffer staged;   /* the numbers of the other fragments */
     slot *slots;
     uint32_t slot_count; /* a power of two */
     st_attached_index *next;
@@ -48,9 +49,10 @@ static void put(st_attached_index *index, uint64_t hash, uint32_t fragment)
     index->slots[at] = own;
 }
 
-static sluice_status add_fragment(st_attached_index *index, st_table_reader *reader, uint32_t fragment,
-                                  sluice_error *err)
+/* Adds the rest of the fragment at the index's end. */
+static sluice_status add_rows(st_attached_index *index, st_table_reader *reader, sluice_error *err)
 {
+    const uint32_t fragment = index->end.fragment;
     const st_edit_add *add = &reader->list.fragments[fragment];
     const st_run_ref run = {.use = index->use, .unique = index->unique};
     st_run_entry *entries = NULL;
@@ -59,12 +61,13 @@ static sluice_status add_fragment(st_attached_index *index, st_table_reader *rea
     if (!add->fragment.attached)
         return pf_buffer_append(&index->staged, &fragment, sizeof fragment, err);
     reader->probed |= 1u << index->use;
-    const sluice_status status = st_reader_hash_rows(reader, fragment, &run, &entries, &count, err);
+    const sluice_status status =
+        st_reader_hash_from(reader, fragment, index->end.position, &run, &entries, &count, err);
     for (uint64_t i = 0; i < count && status == SLUICE_OK; i++)
         put(index, entries[i].hash, fragment);
     free(entries);
     PF_TRY(status);
-    index->rows += add->fragment.rows;
+    index->rows += add->fragment.rows - index->end.position;
     return SLUICE_OK;
 }
 
@@ -83,23 +86,27 @@ static sluice_status empty(st_attached_index *index, uint64_t rows, sluice_error
     free(index->slots);
     index->slots = slots;
     index->slot_count = count;
-    index->known = 0;
+    index->end = (st_list_cursor){0};
     index->rows = index->staged.length = 0;
     return SLUICE_OK;
 }
 
 static sluice_status follow(st_attached_index *index, st_table_reader *reader, sluice_error *err)
 {
+    const st_table_list *list = &reader->list;
     uint64_t rows = index->rows;
 
-    for (uint32_t i = index->known; i < reader->list.count; i++)
-        if (reader->list.fragments[i].fragment.attached &&
-            !pf_add_u64(rows, reader->list.fragments[i].fragment.rows, &rows))
+    for (st_list_cursor at = index->end; st_list_cursor_seek(&at, list);) {
+        const st_fragment_info *info = &list->fragments[at.fragment].fragment;
+        if (info->attached && !pf_add_u64(rows, info->rows - at.position, &rows))
             rows = UINT64_MAX;
+        at.position = info->rows;
+    }
     if (rows > index->slot_count / 2)
         PF_TRY(empty(index, rows, err));
-    for (; index->known < reader->list.count; index->known++)
-        PF_TRY(add_fragment(index, reader, index->known, err));
+    for (; st_list_cursor_seek(&index->end, list);
+         index->end.position = list->fragments[index->end.fragment].fragment.rows)
+        PF_TRY(add_rows(index, reader, err));
     return SLUICE_OK;
 }
 
@@ -125,7 +132,7 @@ sluice_status st_candidates_open(st_table_reader *reader, st_run_use use, uint32
         reader->attached = index;
     }
     *ret_candidates = (st_candidates){.index = index, .tag = (uint32_t)(hash >> 32), .slot = (uint32_t)hash};
-    return index->known < reader->list.count ? follow(index, reader, err) : SLUICE_OK;
+    return st_list_cursor_seek(&index->end, &reader->list) ? follow(index, reader, err) : SLUICE_OK;
 }
 
 /* UINT32_MAX: none. What stands on the way to a slot was put in before it, so none of this hash is passed over. */

@@ -3,7 +3,7 @@
  *
  * Up to some hundred fragments lie in records until a fold, none with a run. One hash table over all of them says which
  * are worth a look, so that a probe costs the same however many small commits there were. It follows a reader's list,
- * which only grows.
+ * which only gains rows (store/state/tail.h).
  */
 #ifndef STORE_READ_ATTACHED_INDEX_H
 #define STORE_READ_ATTACHED_INDEX_H

@@ -2,7 +2,7 @@
  * Table readers that outlive their snapshot (reader.h): the handle keeps the last reader of each table, with the runs
  * that it has opened and the rows of records that it has hashed, for the next snapshot that reads the table.
  *
- * Fragments and runs never change, and edits of a generation neither. So a reader whose list was folded from the same
+ * Stored fragments and runs never change, and edits of a generation neither. So a reader whose list was folded from the same
  * pages, and whose edits lead those of the entry now, is brought up to date by the edits behind them where these only
  * add and delete; else the list is read anew, and what stands in both keeps what was opened. An answer is the same with
  * none.
@@ -27,6 +27,7 @@
 #include "store/schema/large.h"
 #include "store/state/page.h"
 #include "store/state/places.h"
+#include "store/state/tail.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -122,8 +123,9 @@ static void release_readers(void *data)
 /* NULL: nothing is kept for this snapshot. */
 static kept_readers *all_of(const st_snapshot *snapshot)
 {
-    return snapshot->recast ? NULL
-                            : st_graph_keep(snapshot->graph, ST_KEPT_READERS, sizeof(kept_readers), release_readers);
+    if (snapshot->recast || snapshot->is_empty)
+        return NULL;
+    return st_graph_keep(snapshot->graph, ST_KEPT_READERS, sizeof(kept_readers), release_readers);
 }
 
 static kept_reader *find(kept_readers *all, uint64_t table)
@@ -339,12 +341,32 @@ static sluice_status find_living(void *context, uint64_t row, bool *ret_found, u
     return SLUICE_OK;
 }
 
+/* Joins the fragments from `first` on to the tail. The runs that were rebuilt of it stay, and catch up when they are used. */
+static sluice_status grow_tail(st_table_reader *reader, uint32_t first, sluice_error *err)
+{
+    const st_fragment_info before = first > 0 ? reader->list.fragments[first - 1].fragment : (st_fragment_info){0};
+    for (uint32_t i = first; i < reader->list.count; i++) /* they may get other numbers */
+        if (reader->opened[i].fragment)
+            st_table_reader_replace(reader, i, NULL);
+    const sluice_status status = st_tail_grow(&reader->tail, &reader->list, first, err);
+    if (first == 0 || reader->list.fragments[first - 1].fragment.rows == before.rows)
+        return status;
+    st_table_reader_replace(reader, first - 1, NULL);
+    close_detached(&reader->opened[first - 1]);
+    st_memos_free_of(reader, first - 1);
+    if (reader->counted == first) {
+        reader->counted--;
+        reader->attached_bytes -= 2 * before.bytes;
+    }
+    return status;
+}
+
 /* Brings the kept reader's list up to the entry. False: it cannot be, and may have been changed. What fails here fails
  * again, with its error, when the list is read anew. */
 static bool extend(st_graph *graph, kept_readers *all, kept_reader *kept, const st_table_entry *entry)
 {
     extension at = {kept->reader, kept->reader->list.count};
-    const uint32_t known = (uint32_t)kept->edits.count;
+    const uint32_t known = (uint32_t)kept->edits.count, listed = at.covered;
     if (!same_pages(kept, entry) || !st_places_start_with(entry->edits, entry->edit_count, kept->edits.items, known))
         return false;
     all->places.count = 0;
@@ -355,7 +377,7 @@ static bool extend(st_graph *graph, kept_readers *all, kept_reader *kept, const 
         return true;
     bool extended = st_table_extend(graph, entry->id, all->places.items, count, find_living, &at, &at.reader->list);
     if (extended && cover(&at, NULL) == SLUICE_OK)
-        return true;
+        return grow_tail(at.reader, listed, NULL) == SLUICE_OK;
     st_table_list_cut(&at.reader->list, at.covered); /* nothing is opened in the others */
     return false;
 }

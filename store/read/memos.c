@@ -20,6 +20,7 @@
 #include "store/schema/equality.h"
 #include "store/schema/extra.h"
 #include "store/schema/points.h"
+#include "store/state/tail.h"
 #include <stdatomic.h>
 
 #define ENTRY_WORDS (sizeof(st_member_entry) / sizeof(uint32_t))
@@ -42,8 +43,8 @@ typedef struct st_memo {
     pf_cache evictable;
     uint64_t spent; /* by searches without it, in rows */
     /* Of the log: */
-    uint32_t known;           /* fragments of the list */
-    PF_ARRAY(uint32_t) files; /* those among them that are not in the log */
+    st_list_cursor end;       /* of the rows that it has */
+    PF_ARRAY(uint32_t) files; /* the fragments before that which are not in the log */
     PF_ARRAY(log_link) links;
 } st_memo;
 
@@ -113,11 +114,16 @@ static void free_list(st_memo **list)
     }
 }
 
+void st_memos_free_of(st_table_reader *reader, uint32_t fragment)
+{
+    free_list(&reader->opened[fragment].memos);
+}
+
 void st_memos_free(st_table_reader *reader)
 {
     free_list(&reader->memos);
     for (uint32_t i = 0; reader->opened && i < reader->list.count; i++)
-        free_list(&reader->opened[i].memos);
+        st_memos_free_of(reader, i);
 }
 
 void st_memos_trim(st_table_reader *reader)
@@ -148,6 +154,7 @@ typedef struct search {
     st_memo *memo;             /* being made */
     st_datum name;             /* in `_extra`; none for a nested column */
     PF_ARRAY(uint64_t) hashes; /* by position, of the fragment that was hashed last */
+    uint64_t known_rows;       /* of a tail, which need no hashes */
     pf_buffer *value;          /* room for a member's value, if those are hashed */
     bool ordered;              /* members get entries */
     st_shape_fn *shape;
@@ -223,7 +230,7 @@ static sluice_status find_members(search *s, st_fragment *fragment, uint32_t bat
     st_column column = {0};
     if (at >= 0)
         PF_TRY(st_fragment_column(fragment, batch, (uint32_t)at, &column, err));
-    for (uint64_t row = 0; row < column.length && column.nulls < column.length; row++) {
+    for (uint64_t row = s->known_rows; row < column.length && column.nulls < column.length; row++) {
         if (st_column_is_null(&column, row))
             continue;
         const st_datum json = st_column_datum(&column, row);
@@ -247,7 +254,7 @@ static sluice_status hash_values(search *s, st_fragment *fragment, uint32_t batc
     if (s->name.bytes)
         return find_members(s, fragment, batch, first, err);
     PF_TRY(st_table_reader_column(s->reader, fragment, batch, *s->sought.columns, &column, err));
-    for (uint64_t row = 0, rows = st_fragment_batch_rows(fragment, batch); row < rows; row++) {
+    for (uint64_t row = s->known_rows, rows = st_fragment_batch_rows(fragment, batch); row < rows; row++) {
         if (st_column_is_null(&column, row))
             continue;
         s->value->length = 0;
@@ -402,7 +409,7 @@ static sluice_status hash_batch(search *s, st_fragment *fragment, uint32_t batch
     PF_TRY(st_run_key(s->reader, fragment, batch, s->sought.columns, s->sought.count, storage, key, err));
     st_key_hash_rows(key, s->sought.count, rows, s->hashes.items + first);
     s->hashes.count += rows;
-    s->effort->examined += rows;
+    s->effort->examined += rows - s->known_rows;
     return SLUICE_OK;
 }
 
@@ -538,15 +545,19 @@ static sluice_status hash_members(search *s, uint32_t i, sluice_error *err)
     return status;
 }
 
-/* Adds the next fragment of the list; after a failure, nothing of it. */
+/* Adds the rest of the fragment at the memo's end; after a failure, nothing of it. */
 static sluice_status follow_list(search *s, st_memo *log, sluice_error *err)
 {
+    const uint32_t i = log->end.fragment;
     size_t linked = log->links.count;
-    if (!s->reader->list.fragments[log->known].fragment.attached)
-        return PF_ARRAY_PUSH(&log->files, err, log->known);
+    if (!s->reader->list.fragments[i].fragment.attached)
+        return PF_ARRAY_PUSH(&log->files, err, i);
     s->hashes.count = 0;
-    PF_TRY(s->value ? hash_members(s, log->known, err) : each_batch(s, log->known, hash_batch, err));
-    PF_TRY(PF_ARRAY_RESERVE(&log->links, s->hashes.count, err));
+    s->known_rows = log->end.position;
+    const sluice_status status = s->value ? hash_members(s, i, err) : each_batch(s, i, hash_batch, err);
+    s->known_rows = 0;
+    PF_TRY(status);
+    PF_TRY(PF_ARRAY_RESERVE(&log->links, s->hashes.count - log->end.position, err));
     if (log->links.capacity > UINT32_MAX)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "too many rows are stored in log records");
     if (log->buckets < log->links.capacity) {
@@ -555,8 +566,8 @@ static sluice_status follow_list(search *s, st_memo *log, sluice_error *err)
         memset(log->words.items, 0, log->buckets * sizeof *log->words.items);
         linked = 0;
     }
-    for (size_t row = 0; row < s->hashes.count; row++)
-        log->links.items[log->links.count++] = (log_link){s->hashes.items[row], (uint64_t)log->known << 32 | row, 0};
+    for (size_t row = log->end.position; row < s->hashes.count; row++)
+        log->links.items[log->links.count++] = (log_link){s->hashes.items[row], (uint64_t)i << 32 | row, 0};
     while (linked < log->links.count) {
         uint32_t *last = &log->words.items[bucket_of(log, log->links.items[linked].hash)];
         log->links.items[linked].previous = *last;
@@ -567,10 +578,10 @@ static sluice_status follow_list(search *s, st_memo *log, sluice_error *err)
 
 static sluice_status search_table(search *s, pf_xxh128 key, uint64_t hash, sluice_error *err)
 {
+    const st_table_list *list = &s->reader->list;
     st_memo *log = NULL;
     PF_TRY(get_memo(&s->reader->memos, key, &log, err));
-    PF_ASSERT(log->known <= s->reader->list.count);
-    for (; log->known < s->reader->list.count; log->known++)
+    for (; st_list_cursor_seek(&log->end, list); log->end.position = list->fragments[log->end.fragment].fragment.rows)
         PF_TRY(follow_list(s, log, err));
     for (size_t k = 0; k < log->files.count; k++)
         PF_TRY(search_file(s, log->files.items[k], key, hash, err));

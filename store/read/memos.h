@@ -45,6 +45,7 @@ sluice_status st_select_shapes(st_table_reader *reader, const uint32_t *columns,
 /* ---- for the reader ---- */
 
 void st_memos_free(st_table_reader *reader);
+void st_memos_free_of(st_table_reader *reader, uint32_t fragment); /* for a tail that has grown */
 /* For a reader that becomes idle: frees them if those of all the process's readers take too much. */
 void st_memos_trim(st_table_reader *reader);
 

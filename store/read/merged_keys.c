@@ -48,6 +48,12 @@ void st_merged_keys_free(st_table_reader *reader)
     }
 }
 
+/* All but a last one that may grow (store/state/tail.h). */
+static uint32_t count_mergeable(const st_table_list *list)
+{
+    return list->count - (list->count > 0 && list->fragments[list->count - 1].fragment.attached);
+}
+
 /* Appends those of the live rows. */
 static sluice_status add_entries(st_merged_keys *merged, st_table_reader *reader, uint32_t fragment, uint32_t *count,
                                  sluice_error *err)
@@ -71,7 +77,7 @@ static sluice_status fill(st_merged_keys *merged, st_table_reader *reader, uint6
     uint32_t count = 0;
     PF_TRY(PF_NEW(merged->entries, rows + 1, err));
     PF_TRY(PF_NEW(merged->starts, buckets + 1, err));
-    for (uint32_t i = 0; i < reader->list.count; i++)
+    for (uint32_t i = 0; i < count_mergeable(&reader->list); i++)
         PF_TRY(add_entries(merged, reader, i, &count, err));
     PF_ASSERT(count <= rows);
     PF_TRY(st_run_sort(merged->entries, count, err));
@@ -104,7 +110,7 @@ static sluice_status merge_if_worthwhile(st_merged_keys *merged, st_table_reader
         evict(merged);
         return status;
     }
-    merged->covered = reader->list.count;
+    merged->covered = count_mergeable(&reader->list);
     pf_budget_update(budget, &merged->bytes, bytes);
     pf_cache_register(&merged->evictable, budget, evict, merged);
     return SLUICE_OK;
@@ -141,7 +147,7 @@ sluice_status st_merged_keys_find(st_table_reader *reader, st_run_use use, uint3
         *merged = (st_merged_keys){.use = use, .unique = unique, .graph = reader->graph, .next = reader->merged};
         reader->merged = merged;
     }
-    if (merged->probes > merged->next_attempt && merged->covered < reader->list.count)
+    if (merged->probes > merged->next_attempt && merged->covered < count_mergeable(&reader->list))
         PF_TRY(merge_if_worthwhile(merged, reader, err));
     ret_matches->covered = ret_matches->count = 0;
     ret_matches->probes = &merged->probes;

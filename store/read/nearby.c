@@ -132,7 +132,7 @@ static sluice_status add_fragment(st_nearby *nearby, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* A reader's list only grows. */
+/* A reader's list only grows. The rows that a tail gains are not counted, since it is not covered anyway. */
 sluice_status st_nearby_follow(st_table_reader *reader, sluice_error *err)
 {
     if (!reader->nearby)

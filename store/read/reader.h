@@ -13,6 +13,7 @@ struct st_snapshot {
     st_graph *graph;
     st_view *view;
     bool recast;     /* `view` is a shallow copy of another snapshot's, under a schema of somebody else's */
+    bool is_empty;   /* empty_snapshot.h */
     bool rewritten;  /* a recast one whose readers show rows that the log does not explain */
     pf_file *pins;   /* holds the shared lock on the generation's byte; NULL: not pinned */
     st_reach pinned; /* that byte: of the generation itself, or for a base of one shortly before it */
@@ -28,6 +29,7 @@ typedef struct st_opened_run { /* a run of one fragment, as it is at hand */
     st_run *run;           /* NULL: none on disk */
     st_run_entry *rebuilt; /* sorted, made from the fragment; NULL: not yet */
     uint64_t rebuilt_count;
+    uint64_t rebuilt_rows; /* of the fragment, which may have grown since */
     struct st_opened_run *next;
 } st_opened_run;
 
@@ -53,6 +55,7 @@ struct st_table_reader {
     const st_type_def *type;
     uint64_t incarnation, table;
     st_table_list list;
+    struct st_tail *tail;       /* of the list (store/state/tail.h) */
     struct st_key_tiers *tiers; /* on an object store, once a key was sought */
     /* For keeping it: of the first `counted` fragments, the size of the attached ones and the end of the others. */
     uint32_t counted, staged_end;
@@ -81,6 +84,9 @@ sluice_status st_run_may_omit_rows(st_table_reader *reader, uint32_t i, const st
 /* The entries that a run of fragment i must have, by position. Only `use` and `unique` of the run are read. The caller
  * frees them, also on failure. */
 sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
+                                  st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err);
+/* The same for the rows from position `first` on. */
+sluice_status st_reader_hash_from(st_table_reader *reader, uint32_t i, uint64_t first, const st_run_ref *run,
                                   st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err);
 /* Does the open run have exactly those entries? Release 0.2.0 could write a unique run that is incomplete, or leave one
  * whose id a later constraint took. */

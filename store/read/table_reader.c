@@ -20,6 +20,7 @@
 #include "store/read/merged_keys.h"
 #include "store/read/nearby.h"
 #include "store/state/omitted.h"
+#include "store/state/tail.h"
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -174,6 +175,7 @@ void st_table_reader_free(st_table_reader *reader)
     free_block_views(reader->blocks);
     st_key_tiers_close(reader->tiers);
     st_table_reader_free_initials(reader);
+    st_tail_free(reader->tail);
     st_table_list_free(&reader->list);
     free(reader);
 }
@@ -197,6 +199,8 @@ static sluice_status reader_new(st_snapshot *snapshot, uint64_t table, st_table_
                                 .incarnation = snapshot->view->incarnation,
                                 .table = table};
     sluice_status status = st_table_materialise(snapshot->graph, snapshot->view, table, &reader->list, err);
+    if (status == SLUICE_OK)
+        status = st_tail_grow(&reader->tail, &reader->list, 0, err);
     if (status == SLUICE_OK) {
         reader->opened = calloc((size_t)reader->list.count + 1, sizeof(*reader->opened));
         if (!reader->opened)
@@ -471,7 +475,7 @@ static sluice_status hash_batch(st_table_reader *reader, st_fragment *fragment, 
     return SLUICE_OK;
 }
 
-static sluice_status hash_block(const st_table_reader *reader, const st_column *block, uint64_t rows,
+static sluice_status hash_block(const st_table_reader *reader, const st_column *block, uint64_t first, uint64_t end,
                                 const st_run_ref *run, st_run_entry **ret_entries, uint64_t *ret_count,
                                 sluice_error *err)
 {
@@ -479,27 +483,21 @@ static sluice_status hash_block(const st_table_reader *reader, const st_column *
     const st_column *key[ST_RUN_COLUMNS_MAX];
     for (uint32_t k = 0; k < width; k++)
         key[k] = &block[columns[k]];
-    PF_TRY(PF_RESIZE(*ret_entries, rows + 1, err));
-    for (uint64_t row = 0; row < rows; row++)
+    PF_TRY(PF_RESIZE(*ret_entries, end - first + 1, err));
+    for (uint64_t row = first; row < end; row++)
         if (run->use != ST_RUN_UNIQUE || !st_key_has_null(key, width, row))
             (*ret_entries)[(*ret_count)++] = (st_run_entry){.hash = st_key_hash_row(key, width, row), .position = row};
     return SLUICE_OK;
 }
 
 /* A packed file is opened again, since callers may hold columns of the reader's instance, which could then not be dropped. */
-sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
-                                  st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
+static sluice_status hash_fragment(st_table_reader *reader, uint32_t i, const st_run_ref *run,
+                                   st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
 {
     const st_fragment_info *info = &reader->list.fragments[i].fragment;
-    const st_column *block = NULL;
     st_fragment *fragment = NULL, *own = NULL;
     sluice_status status = SLUICE_OK;
     uint64_t first = 0;
-    *ret_entries = NULL;
-    *ret_count = 0;
-    PF_TRY(view_block(reader, i, &block, err));
-    if (block)
-        return hash_block(reader, block, info->rows, run, ret_entries, ret_count, err);
     PF_TRY(st_table_reader_fragment(reader, i, &fragment, err));
     PF_TRY(PF_RESIZE(*ret_entries, info->rows + 1, err));
     if (st_fragment_recorded_form(fragment)->is_packed && !st_fragment_is_partial(fragment)) {
@@ -514,6 +512,32 @@ sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_
     }
     st_fragment_close(own);
     return status;
+}
+
+sluice_status st_reader_hash_from(st_table_reader *reader, uint32_t i, uint64_t first, const st_run_ref *run,
+                                  st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
+{
+    const st_column *block = NULL;
+    uint64_t earlier = 0;
+    *ret_entries = NULL;
+    *ret_count = 0;
+    PF_TRY(view_block(reader, i, &block, err));
+    if (block)
+        return hash_block(reader, block, first, reader->list.fragments[i].fragment.rows, run, ret_entries, ret_count,
+                          err);
+    PF_TRY(hash_fragment(reader, i, run, ret_entries, ret_count, err));
+    while (earlier < *ret_count && (*ret_entries)[earlier].position < first)
+        earlier++;
+    *ret_count -= earlier;
+    if (earlier > 0)
+        memmove(*ret_entries, *ret_entries + earlier, *ret_count * sizeof **ret_entries);
+    return SLUICE_OK;
+}
+
+sluice_status st_reader_hash_rows(st_table_reader *reader, uint32_t i, const st_run_ref *run,
+                                  st_run_entry **ret_entries, uint64_t *ret_count, sluice_error *err)
+{
+    return st_reader_hash_from(reader, i, 0, run, ret_entries, ret_count, err);
 }
 
 /* Compares sums of digests, so that the fragment's entries need no sorting. */
@@ -539,25 +563,43 @@ sluice_status st_run_matches(st_table_reader *reader, uint32_t i, const st_run_r
     return SLUICE_OK;
 }
 
+/* `later` is sorted, and has the rows that a tail has gained. */
+static sluice_status merge_entries(st_opened_run *opened, const st_run_entry *later, uint64_t count, sluice_error *err)
+{
+    PF_TRY(PF_RESIZE(opened->rebuilt, opened->rebuilt_count + count + 1, err));
+    st_run_entry *entries = opened->rebuilt;
+    for (uint64_t old = opened->rebuilt_count; count > 0; count--) {
+        for (; old > 0 && entries[old - 1].hash > later[count - 1].hash; old--)
+            entries[old - 1 + count] = entries[old - 1];
+        entries[old + count - 1] = later[count - 1];
+    }
+    return SLUICE_OK;
+}
+
 /* What the run would hold. */
 static sluice_status rebuild(st_table_reader *reader, uint32_t i, st_opened_run *opened, sluice_error *err)
 {
     const st_run_ref run = {.use = opened->use, .unique = opened->unique};
     st_run_entry *entries = NULL;
     uint64_t count = 0;
-    if (opened->rebuilt)
+    const uint64_t rows = reader->list.fragments[i].fragment.rows;
+    sluice_status status;
+    if (opened->rebuilt && opened->rebuilt_rows == rows)
         return SLUICE_OK;
-    sluice_status status = st_reader_hash_rows(reader, i, &run, &entries, &count, err);
-    if (status == SLUICE_OK)
-        status = st_run_sort(entries, count, err);
-    if (status != SLUICE_OK) {
-        free(entries);
-        return status;
+    PF_GOTO(status, done, st_reader_hash_from(reader, i, opened->rebuilt_rows, &run, &entries, &count, err));
+    PF_GOTO(status, done, st_run_sort(entries, count, err));
+    if (opened->rebuilt) {
+        PF_GOTO(status, done, merge_entries(opened, entries, count, err));
+    } else {
+        opened->rebuilt = entries;
+        entries = NULL;
     }
-    opened->rebuilt = entries;
-    opened->rebuilt_count = count;
+    opened->rebuilt_count += count;
+    opened->rebuilt_rows = rows;
     reader->entries += count;
-    return SLUICE_OK;
+done:
+    free(entries);
+    return status;
 }
 
 sluice_status st_table_reader_entries(st_table_reader *reader, uint32_t i, st_run_use use, uint32_t unique,

@@ -11,6 +11,7 @@
 #include "adapters/merge/merge_pairs.h"
 #include "adapters/merge/rows/merge_rows.h"
 #include "platform/check.h"
+#include "store/state/tail.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -133,7 +134,7 @@ static sluice_status is_same(mrg_job *job, uint64_t table, bool *ret_same, sluic
     *ret_same = theirs->count == 0;
     if (!st_view_table(view, table)) /* a type that is new here */
         return SLUICE_OK;
-    PF_TRY(st_table_materialise(job->graph, view, table, &ours, err));
+    PF_TRY(st_table_list_with_tails(job->graph, view, table, &ours, err));
     *ret_same = st_table_list_same(theirs, &ours) &&
                 ad_runs_stay_valid(&ours, st_schema_find_table(view->schema, table), source->type);
     st_table_list_free(&ours);
