@@ -27,4 +27,5 @@ const co_adapter ad_mutate = {
     .retry_budget = 16,
     .plan = mut_plan,
     .plan_text = mut_plan_text,
+    .plans_without_rows = true,
 };

@@ -11,6 +11,7 @@
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
 #include "store/fragment/key_set.h"
+#include "store/read/empty_snapshot.h"
 #include <stdlib.h>
 
 /* ---- the ends of inserted edges ---- */
@@ -223,9 +224,11 @@ static void check_inserted(mut_job *job, const mut_object *edge)
 {
     char key[MUT_KEY_ROOM];
     for (uint32_t end = 0; end < 2; end++) {
-        if (edge->ends[end]->exists)
+        mut_object *node = edge->ends[end];
+        node->is_assumed = node->record == 0 && st_snapshot_is_empty(job->write->base);
+        if (node->exists || node->is_assumed)
             continue;
-        mut_key_text(edge->ends[end], key);
+        mut_key_text(node, key);
         mut_fault_endpoint(job, edge->record, edge->type, end, key);
     }
 }

@@ -114,6 +114,7 @@ struct mut_object {
     uint32_t seen; /* of an edge in a batch: detachments up to this record are applied */
     /* Not in a batch: */
     mut_object *ends[2];         /* of an edge that was inserted here */
+    bool is_assumed;             /* of such an end: it is missing from an empty snapshot, and is read as present */
     mut_object *edges, *next[2]; /* of a node: edges inserted here; of such an edge: the next one of each end */
     uint64_t count;              /* of a node: edges in one direction, while cardinality is checked */
     uint32_t stamp;              /* which check `count` belongs to */

@@ -11,6 +11,7 @@
 #include "store/fragment/fragment_format.h"
 #include "store/fragment/key_set.h"
 #include "store/read/cell.h"
+#include "store/read/empty_snapshot.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -407,8 +408,11 @@ static sluice_status find_key(mut_job *job, mut_type *type, uint64_t place, mut_
     object->key = key;
     object->hash = hash;
     PF_TRY(enter(type, object, err));
-    PF_TRY(mut_reader(job, type, &reader, err));
-    if (place == MUT_NOT_JOINED)
+    if (st_snapshot_is_empty(job->write->base)) /* opening its reader would cost as much as encoding the row */
+        found = false;
+    else
+        PF_TRY(mut_reader(job, type, &reader, err));
+    if (reader && place == MUT_NOT_JOINED)
         PF_TRY(st_table_find_key(reader, columns, type->key_members, key, &found, &fragment, &position, err));
     if (found)
         return load_row(job, object, fragment, position, err);

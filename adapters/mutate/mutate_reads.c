@@ -53,7 +53,9 @@ static inline bool is_chosen(const mut_object *object, choice which, uint32_t co
     case NEW_EDGE:
         return inserted;
     case NEEDS_NODE:
-        return object->ends[column] ? object->ends[column]->existed : inserted || (object->exists && object->replaced);
+        if (object->ends[column])
+            return object->ends[column]->existed || object->ends[column]->is_assumed;
+        return inserted || (object->exists && object->replaced);
     }
     return false;
 }

@@ -60,6 +60,7 @@ typedef struct co_adapter {
     /* `plan` for another process's request, from request->text alone (coord/queue/combine.h). It fails if the caller
      * needs more than a receipt. NULL if the adapter's requests have no text. */
     sluice_status (*plan_text)(struct co_write *write, sluice_error *err);
+    bool plans_without_rows; /* `plan_text` may get an empty snapshot (coord/stages/encoded_plan.h) */
     /* Before a request is offered on an object store, where nothing can pin the history that its caller would read later.
      * It may replace the text by one that lives as long as the write. For that, `plan_text` fails with READ_SET_CHANGED if
      * its result is not the rehearsed one. After an error the write runs alone. May be NULL. */

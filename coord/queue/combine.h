@@ -2,7 +2,7 @@
  * Group commit among unrelated processes, by flat combining.
  *
  * A writer that has met contention joins its branch's queue (coord/queue/queue.h). One writer at a time is the leader;
- * the others, its members, post their requests unplanned and sleep. The leader takes them through stages B to G along
+ * the others, its members, post their requests as text and sleep. The leader takes them through stages B to G along
  * with its own write, each as a commit of its own in one generation. Members therefore never follow the log, which
  * costs more than planning does. A short lease keeps a busy leader, whose caches are warm, in place.
  *
@@ -46,6 +46,10 @@
  *  14. It is published with the member's commit or not at all, so invariant 2 covers it. Only the member removes its files, and only
  *      once the log holds the outcome.
  *
+ * The leader of a crowd may also ask its members to encode their own rows (coord/queue/encoder.h).
+ *  15. Such a plan replaces only the leader's plan step, and only if all its reads hold on the leader's base. The offer still has
+ *      its text, and the guest is validated and arbitrated like any other.
+ *
  * The state machine has three hooks for this: co_combine_enter before stage A, co_combine_plan after the leader's own
  * plan, and the methods of co_group in stage G.
  *
@@ -56,6 +60,7 @@
 #define COORD_QUEUE_COMBINE_H
 
 #include "coord/queue/companion.h"
+#include "coord/queue/encoder.h"
 #include "coord/queue/queue.h"
 #include "coord/stages/publish.h"
 
@@ -65,10 +70,11 @@ typedef struct co_guest {    /* a member's write, in the leader */
     uint32_t slot;
     uint64_t token, since;
     bool shares_context;
-    bool is_busy;   /* its offer is delegated */
-    co_chore chore; /* for its reply */
-    bool voidable;  /* its epoch */
-    bool blocked;   /* by a reservation */
+    bool is_busy;                /* its offer is delegated */
+    co_chore chore;              /* for its reply, */
+    co_encoding_advice encoding; /* and this if encoded plans are wanted */
+    bool voidable;               /* its epoch */
+    bool blocked;                /* by a reservation */
     struct co_guest *next_spare;
 } co_guest;
 
@@ -86,7 +92,8 @@ typedef struct co_combiner { /* kept with the graph handle */
     pf_deadline chore_until;        /* if it writes again before then */
     pf_buffer chore_result;         /* for the offer of the current write */
     pf_deadline awaits_chore_until; /* that it has assigned */
-    bool stalled;                   /* an offer timed out, in this round: */
+    co_encoder encoder;
+    bool stalled; /* an offer timed out, in this round: */
     uint32_t stalled_round;
     uint32_t expected;      /* offers in the last round that it led, whose owners may be about to post again */
     uint32_t impatient;     /* rounds in which it does not wait for them, since that was in vain */

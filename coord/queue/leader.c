@@ -5,6 +5,7 @@
 #include "coord/base/epoch.h"
 #include "coord/queue/combine.h"
 #include "coord/recovery/recovery.h"
+#include "coord/stages/encoded_plan.h"
 #include "coord/stages/reserve.h"
 #include "locks/held.h"
 #include "platform/array.h"
@@ -85,7 +86,7 @@ static bool is_new_operation(const co_run *run, const co_request *request)
 
 /* Adds a guest, or returns NULL if the request is to be declined. *ret_outdated: only because of its rehearsal. */
 static co_guest *plan_guest(const co_run *run, const co_request *request, const pf_id *epoch, uint64_t since,
-                            bool *ret_outdated)
+                            co_offered_plan *offered, bool *ret_outdated)
 {
     co_combiner *combiner = co_combiner_of(run);
     PF_ASSERT(combiner->group.guest_count < CO_QUEUE_SLOTS);
@@ -109,7 +110,7 @@ static co_guest *plan_guest(const co_run *run, const co_request *request, const 
     guest->run.request.branch = run->request.branch;
     sluice_status status = co_run_check_limits(&guest->run, NULL);
     if (status == SLUICE_OK)
-        status = co_run_plan_guest(&guest->run, epoch, NULL);
+        status = co_run_plan_guest(&guest->run, epoch, offered, NULL);
     *ret_outdated = status == SLUICE_READ_SET_CHANGED && st_is_bucket(run->volume);
     if (status != SLUICE_OK || guest->run.write.delta.edit_count == 0) {
         retire_guest(combiner, guest);
@@ -129,12 +130,18 @@ static bool plan_offer(co_run *run, uint32_t slot, const co_queue_offer *offer)
                                 .message = co_offer_message(offer),
                                 .text = offer->text,
                                 .text_length = offer->length};
+    static const co_encoding_advice advice[] = {[CO_PLAN_ADOPTED] = CO_ENCODING_WANTED,
+                                                [CO_PLAN_REFUTED] = CO_ENCODING_REFUTED,
+                                                [CO_PLAN_OUTDATED] = CO_ENCODING_OUTDATED};
+    co_offered_plan plan = {.bytes = co_offer_plan(offer), .length = offer->plan_size};
+    const bool has_plan = plan.length > 0 && run->write.row_records;
     bool is_outdated = false;
-    co_guest *guest = strcmp(offer->kind, run->adapter->kind) == 0
-                          ? plan_guest(run, &request, &offer->epoch, offer->since, &is_outdated)
-                          : NULL;
+    if (strcmp(offer->kind, run->adapter->kind) != 0)
+        return false;
+    co_guest *guest = plan_guest(run, &request, &offer->epoch, offer->since, has_plan ? &plan : NULL, &is_outdated);
     if (!guest)
         return is_outdated;
+    guest->encoding = has_plan ? advice[plan.fate] : CO_ENCODING_WANTED;
     guest->slot = slot;
     guest->token = offer->token;
     guest->since = offer->since;
@@ -171,9 +178,10 @@ static void plan_companions(const co_run *run)
     for (uint32_t i = 0; i < combiner->companion_count && has_room(combiner, 0); i++) {
         co_companion *companion = &combiner->companions[i];
         const char *branch = companion->request.branch ? companion->request.branch : ST_MAIN_BRANCH;
-        co_guest *guest = strcmp(branch, run->request.branch) == 0
-                              ? plan_guest(run, &companion->request, &run->write.executor->epoch, base, &(bool){false})
-                              : NULL;
+        co_guest *guest =
+            strcmp(branch, run->request.branch) == 0
+                ? plan_guest(run, &companion->request, &run->write.executor->epoch, base, NULL, &(bool){false})
+                : NULL;
         companion->declined = !guest;
         if (guest)
             guest->companion = companion;
@@ -418,11 +426,17 @@ void co_guests_hold(co_run *run)
     free(needs.tables.items);
 }
 
+static bool asks_for_plans(co_combiner *combiner)
+{
+    return combiner->group.is_stream && co_encoding_pays(&combiner->encoder, combiner->group.guest_count);
+}
+
 static void acknowledge(co_combiner *combiner, const co_guest *guest, const co_answer *answer)
 {
     co_queue *queue = &combiner->queue;
     const st_commit *commit = &guest->run.write.delta.commit;
     const co_note *note = &guest->run.write.note;
+    const co_encoding_advice encoding = asks_for_plans(combiner) ? guest->encoding : CO_ENCODING_UNWANTED;
     PF_ASSERT(answer->outcome == ST_APPEND_ACKNOWLEDGED && answer->generation > 0); /* queue invariant 1 */
     if (note->length > 0 && co_queue_write_note(queue, guest->slot, guest->token, note, NULL) != SLUICE_OK)
         return; /* it stays declined, and finds its commit in the log */
@@ -436,7 +450,8 @@ static void acknowledge(co_combiner *combiner, const co_guest *guest, const co_a
                                         .has_note = note->length > 0,
                                         .shares_context = guest->shares_context,
                                         .generation = answer->generation,
-                                        .index = answer->index,
+                                        .index = (uint16_t)answer->index,
+                                        .encoding = (uint16_t)encoding,
                                         .commit = commit->id,
                                         .time_us = commit->time_us,
                                         .inserted = (uint32_t)commit->inserted,

@@ -39,6 +39,7 @@ static void release_combiner(void *data)
     co_combiner *combiner = data;
     co_queue_close(&combiner->queue);
     co_guests_free_spares(combiner);
+    co_encoder_free(&combiner->encoder);
     free(combiner);
 }
 
@@ -46,6 +47,7 @@ static void detach(co_combiner *combiner)
 {
     co_queue_close(&combiner->queue);
     co_guests_free_spares(combiner);
+    co_encoder_free(&combiner->encoder);
     combiner->incarnation = 0;
     combiner->lone_rounds = 0;
     combiner->doubts = LEASE_MISSES_MAX; /* a command that writes once must not leave a lease behind */
@@ -78,10 +80,18 @@ static sluice_status find_since(co_run *run, uint64_t *ret_since, sluice_error *
                : SLUICE_OK;
 }
 
-/* The result of a chore is left out if it does not fit. */
-static void fill_text(co_queue_offer *offer, const char *text, size_t length, const char *message,
-                      const pf_buffer *chore_result)
+/* Copies an optional part of the offer, if it fits after the bytes that are used. Returns the size that it takes. */
+static uint32_t add_part(co_queue_offer *offer, size_t used, const pf_buffer *part)
 {
+    if (part->length == 0 || part->length > sizeof offer->text - used)
+        return 0;
+    memcpy(offer->text + used, part->data, part->length);
+    return (uint32_t)part->length;
+}
+
+static void fill_text(co_combiner *combiner, const char *text, size_t length, const char *message)
+{
+    co_queue_offer *offer = &combiner->offer;
     offer->length = (uint32_t)length;
     memcpy(offer->text, text, length);
     if (message) {
@@ -89,10 +99,8 @@ static void fill_text(co_queue_offer *offer, const char *text, size_t length, co
         memcpy(offer->text + length, message, offer->message_size);
     }
     const size_t used = length + offer->message_size;
-    if (chore_result->length > 0 && chore_result->length <= sizeof offer->text - used) {
-        offer->chore_size = chore_result->length;
-        memcpy(offer->text + used, chore_result->data, chore_result->length);
-    }
+    offer->chore_size = add_part(offer, used, &combiner->chore_result);
+    offer->plan_size = add_part(offer, used + offer->chore_size, &combiner->encoder.plan);
 }
 
 static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
@@ -120,7 +128,8 @@ static sluice_status post(co_run *run, co_combiner *combiner, sluice_error *err)
     offer->request = request->request;
     (void)PF_JOIN(offer->kind, sizeof offer->kind, run->adapter->kind);
     (void)PF_JOIN(offer->actor, sizeof offer->actor, request->actor ? request->actor : "cli");
-    fill_text(offer, text, length, request->message, &combiner->chore_result);
+    co_encoder_encode(&combiner->encoder, run);
+    fill_text(combiner, text, length, request->message);
     PF_TRY(co_queue_post(&combiner->queue, offer, err));
     return combiner->queue.token ? PF_FAILPOINT(PUBLISH_AFTER_LINE, err) : SLUICE_OK;
 }
@@ -225,6 +234,7 @@ static void accept_reply(co_run *run, co_queue *queue, const co_queue_reply *rep
 static void note_service(const co_run *run, co_combiner *combiner, const co_queue_reply *reply)
 {
     combiner->last_generation = reply->generation;
+    co_encoder_advise(&combiner->encoder, reply->encoding);
     combiner->chore = (co_chore){reply->chore_table, reply->chore_merges != 0};
     if (reply->chore_table)
         combiner->chore_until = pf_deadline_in_ms(DELEGATION_MS);

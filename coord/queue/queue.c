@@ -184,7 +184,7 @@ static bool is_intact(const void *message, size_t length)
 
 static size_t offer_size(const co_queue_offer *offer)
 {
-    return offsetof(co_queue_offer, text) + offer->length + offer->message_size + offer->chore_size;
+    return offsetof(co_queue_offer, text) + offer->length + offer->message_size + offer->chore_size + offer->plan_size;
 }
 
 /* ---- members ---- */
@@ -302,7 +302,8 @@ bool co_queue_fetch(co_queue *queue, uint32_t slot, co_queue_offer *ret_offer)
     uint64_t offset = BLOCK * (slot + 1);
     if (pf_file_memory_read(&queue->memory, offset, ret_offer, FIRST_READ, NULL) != SLUICE_OK ||
         ret_offer->version != VERSION || ret_offer->token != queue->board.tokens[slot] ||
-        ret_offer->length > CO_QUEUE_TEXT_MAX || ret_offer->chore_size > sizeof ret_offer->text)
+        ret_offer->length > CO_QUEUE_TEXT_MAX || ret_offer->chore_size > sizeof ret_offer->text ||
+        ret_offer->plan_size > sizeof ret_offer->text)
         return false;
     const size_t size = offer_size(ret_offer);
     if (size > sizeof *ret_offer)

@@ -40,8 +40,9 @@ typedef struct co_queue_offer {
     uint16_t is_delegated; /* queue invariant 12 */
     uint64_t context;      /* a hash of the member's path to the graph, and of the host that it acts for */
     char kind[16], actor[ST_ACTOR_MAX];
-    uint64_t chore_size;                               /* of the result of a chore; 0: none */
-    char text[CO_QUEUE_TEXT_MAX + ST_MESSAGE_MAX + 8]; /* the request's `length` bytes, the message, and that result */
+    uint32_t chore_size;                               /* of the result of a chore; 0: none */
+    uint32_t plan_size;                                /* of its encoded plan; 0: none */
+    char text[CO_QUEUE_TEXT_MAX + ST_MESSAGE_MAX + 8]; /* the request's `length` bytes, the message, and those two */
 } co_queue_offer;
 
 static inline const char *co_offer_message(const co_queue_offer *offer)
@@ -54,13 +55,19 @@ static inline const char *co_offer_chore(const co_queue_offer *offer)
     return offer->text + offer->length + offer->message_size;
 }
 
+static inline const char *co_offer_plan(const co_queue_offer *offer)
+{
+    return co_offer_chore(offer) + offer->chore_size;
+}
+
 #define CO_QUEUE_IN_FLIGHT 1u /* a swap that may hold the offer can still land */
 
 typedef struct co_queue_reply {
     pf_xxh128 check; /* of what follows */
     uint64_t token;
     uint64_t generation;    /* of the acknowledged commit; 0: declined, which says nothing about the outcome */
-    uint32_t index;         /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
+    uint16_t index;         /* of the commit; if declined, 0 or CO_QUEUE_IN_FLIGHT */
+    uint16_t encoding;      /* a co_encoding_advice */
     uint8_t has_note;       /* written before the reply, in a place of its own */
     uint8_t shares_context; /* the leader's context is the offer's */
     uint8_t took_fold;      /* the generation has the result of the offer's chore */

@@ -6,6 +6,7 @@
 #include "coord/commit/plan.h"
 #include "coord/files/lease.h"
 #include "coord/stages/attach.h"
+#include "coord/stages/encoded_plan.h"
 #include "coord/stages/outcome.h"
 #include "coord/stages/preserve.h"
 #include "coord/stages/protect.h"
@@ -325,11 +326,26 @@ static void make_claim(co_run *run)
                             .seen = run->claim.seen};
 }
 
-sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err)
+sluice_status co_run_plan_text(co_run *run, sluice_error *err)
+{
+    PF_TRY(start_plan(run, err));
+    return run->adapter->plan_text(&run->write, err);
+}
+
+static sluice_status adopt_or_plan(co_run *run, co_offered_plan *offered, sluice_error *err)
+{
+    if (offered)
+        PF_TRY(co_plan_adopt(&run->write, offered, err));
+    if (offered && offered->fate == CO_PLAN_ADOPTED)
+        return SLUICE_OK;
+    return run->adapter->plan_text(&run->write, err);
+}
+
+sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, co_offered_plan *offered, sluice_error *err)
 {
     PF_TRY(start_plan(run, err));
     run->write.delta.commit.epoch = *epoch;
-    PF_TRY(co_write_validate(&run->write, run->adapter->plan_text(&run->write, err), err));
+    PF_TRY(co_write_validate(&run->write, adopt_or_plan(run, offered, err), err));
     PF_TRY(collect_tables(run, err));
     PF_TRY(st_delta_render(&run->write.delta, err));
     run->digest = run->write.delta.rendering.digest;

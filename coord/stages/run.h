@@ -193,8 +193,11 @@ void co_stage_finalize(co_run *run);             /* H: finalize.c */
 
 /* ---- their parts that targets and the queue use ---- */
 
-/* prepare.c: stage B for a guest, whose base is set. The commit gets its owner's epoch. */
-sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, sluice_error *err);
+/* prepare.c: stage B for a guest, whose base is set. The commit gets its owner's epoch. `offered` may be NULL. */
+struct co_offered_plan;
+sluice_status co_run_plan_guest(co_run *run, const pf_id *epoch, struct co_offered_plan *offered, sluice_error *err);
+/* prepare.c: only the plan step of a guest, without validation. */
+co_stage_fn co_run_plan_text;
 /* compact.c: adds incremental compaction to the plan, for its tables and those of its guests. */
 co_stage_fn co_run_compact;
 /* compact.c: for a member without a plan. Stages the chore's fold upon an acknowledged generation, and appends it as

@@ -240,6 +240,30 @@ sluice_status st_table_find_sole_hash(st_table_reader *reader, uint64_t hash, ui
     return status;
 }
 
+static sluice_status note_found(void *found, uint32_t fragment, uint64_t position, bool *stop, sluice_error *err)
+{
+    (void)fragment, (void)position, (void)err;
+    *(bool *)found = *stop = true;
+    return SLUICE_OK;
+}
+
+sluice_status st_table_has_hash(st_table_reader *reader, st_run_use use, uint32_t unique, uint64_t hash,
+                                bool *ret_found, sluice_error *err)
+{
+    probe probe_ = {.reader = reader,
+                    .use = use,
+                    .unique = unique,
+                    .only = ANY_FRAGMENT,
+                    .hash = hash,
+                    .exact = true,
+                    .each = note_found,
+                    .context = ret_found};
+    PF_ASSERT(use == ST_RUN_KEY || use == ST_RUN_UNIQUE);
+    *ret_found = false;
+    reader->probed |= 1u << use;
+    return look_in_table(&probe_, err);
+}
+
 /* ---- by key ---- */
 
 static sluice_status find_by_row_id(st_table_reader *reader, const st_column *key, uint64_t row, bool *ret_found,

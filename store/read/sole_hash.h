@@ -13,5 +13,8 @@
  * or several have, or if the table has so many fragments that comparing keys is cheaper. This counts as no probe of a read
  * set. */
 sluice_status st_table_find_sole_hash(st_table_reader *reader, uint64_t hash, uint64_t *ret_place, sluice_error *err);
+/* Has a live row a key, or else the unique tuple of this id, with this hash? The type must have such a run. */
+sluice_status st_table_has_hash(st_table_reader *reader, st_run_use use, uint32_t unique, uint64_t hash,
+                                bool *ret_found, sluice_error *err);
 
 #endif

@@ -32,8 +32,8 @@ set_target_properties(sabotage_command sabotage_library PROPERTIES OUTPUT_NAME s
 
 foreach(test coord/test_die_at_every_call coord/test_interrupt_at_every_call coord/test_recover coord/test_intent coord/test_write
         coord/test_trust sim/test_sim coord/test_branch_control coord/test_retention log/test_log_crash log/test_log_torn log/test_log_suspect
-        load/test_load_crash sim/test_queue sim/test_clearance sim/test_bucket lib/test_lib_streak lib/test_lib_clearance mutate/test_chores statements/test_topology
-        statements/test_statement_reads coord/test_backup)
+        load/test_load_crash sim/test_queue sim/test_clearance sim/test_bucket lib/test_lib_streak lib/test_lib_clearance mutate/test_chores
+        mutate/test_encoded_plans statements/test_topology statements/test_statement_reads coord/test_backup)
   get_filename_component(area ${test} DIRECTORY)
   get_filename_component(program ${test} NAME)
   add_executable(sabotage_${program} ${CMAKE_CURRENT_SOURCE_DIR}/../${test}.c $<TARGET_OBJECTS:sluice_sabotaged>)

@@ -94,6 +94,8 @@ for name in ("checksum_ignored", "token_ignored", "leader_not_awaited", "outcome
     OUTSIDE["queue_" + name] = "its writers do not use the commit queue"
 DEFECTS["taken_chore_removed"] = ("chores", "a_member_without_a_reply_keeps_the_files_that_were_published")
 OUTSIDE["taken_chore_removed"] = "its writers do not use the commit queue"
+DEFECTS["encoded_plan_believed"] = ("encoded_plans", "a_plan_whose_reads_do_not_hold_gives_way_to_the_text")
+OUTSIDE["encoded_plan_believed"] = "its writers do not use the commit queue"
 # So has the object store.
 for name in ("lease_not_checked", "leases_ignored"):
     DEFECTS[name] = ("bucket", "every_answer_is_true_and_nothing_is_lost")
