@@ -472,6 +472,17 @@ static sluice_status search_base(const search *sought, const st_rule *rule, mut_
     return SLUICE_OK;
 }
 
+/* Keeps the constraint under which a new element would get the name. The key of a table that lacks the labels is no such one. */
+static void note_rule(const search *sought, const st_rule *rule)
+{
+    mut_match *match = sought->match;
+    const bool is_only =
+        !match->by_value || (match->rule && strcmp(match->rule->properties[0], rule->properties[0]) == 0);
+    if (sought->scope->type || st_rule_coverage(rule, sought->scope, NULL) != ST_COVERS_NONE)
+        match->rule = is_only ? rule : NULL;
+    match->by_value = true;
+}
+
 static sluice_status search_value(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
 {
     const search *sought = context;
@@ -479,9 +490,7 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
     mut_fact *fact = NULL;
     if (sought->has_key && rule->kind != ST_RULE_KEY)
         return SLUICE_OK;
-    match->rule =
-        !match->by_value || (match->rule && strcmp(match->rule->properties[0], rule->properties[0]) == 0) ? rule : NULL;
-    match->by_value = true;
+    note_rule(sought, rule);
     PF_TRY(get_fact(&sought->binder->known, ELEMENT_WITH_VALUE, (uintptr_t)rule, value, &fact, err));
     if (fact->element)
         PF_TRY(consider_holder(sought, rule, fact, fact->element, err));
@@ -493,12 +502,23 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
     return SLUICE_OK;
 }
 
+static st_name make_name(const search *sought, const st_node *json, st_name_form form)
+{
+    const mut_binder *binder = sought->binder;
+    return (st_name){binder->job->schema, sought->scope, json, form, binder->reads_points, .grown = binder->schema};
+}
+
 static sluice_status each_value(search *sought, const st_node *json, st_name_form form, st_name_value_fn *each,
                                 sluice_error *err)
 {
     mut_job *job = sought->binder->job;
-    const sluice_status status =
-        st_name_values(job->schema, sought->scope, json, form, sought->binder->reads_points, each, sought, err);
+    st_name name = make_name(sought, json, form);
+    const sluice_status status = st_name_values(&name, each, sought, err);
+    if (name.doubt[0]) {
+        mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the name may mean the %s or the %s of a %s", name.doubt[0],
+                  name.doubt[1], sought->scope->edges ? "relationship" : "node");
+        mut_hint(job, "give the property too, as in {\"%s\": ...}", name.doubt[0]);
+    }
     if (status != SLUICE_CONSTRAINT_TYPE)
         return status;
     pf_error_clear(err);
@@ -510,13 +530,14 @@ static sluice_status each_value(search *sought, const st_node *json, st_name_for
 static sluice_status search_keys(const search *sought, const st_node *name, unsigned forms, sluice_error *err)
 {
     mut_binder *binder = sought->binder;
+    const st_name meaning = make_name(sought, name, ST_NAME_JSON);
     for (uint32_t i = 0; !sought->scope->edges && i < binder->schema->type_count; i++) {
         const st_type_def *type = &binder->schema->types[i];
         mut_element *node = NULL;
         st_datum key = {0};
         if (type->edge)
             break;
-        if (st_scope_extent(sought->scope, type) != ST_NO_ROWS)
+        if (st_scope_extent(sought->scope, type) != ST_NO_ROWS && st_name_may_be_key(&meaning, type))
             PF_TRY(mut_key_read(binder, type, name, forms, &key, err));
         if (!key.bytes)
             continue;

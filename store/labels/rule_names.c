@@ -2,7 +2,7 @@
  * The names of nodes (rule_values.h): finding a node by its key or a unique value, and the caption of a row.
  */
 #include "store/element/identify.h"
-#include "store/labels/rule_values.h"
+#include "store/labels/bare_names.h"
 #include "store/schema/extra.h"
 #include "store/schema/points.h"
 
@@ -11,56 +11,77 @@
 /* ---- the values that a name can stand for ---- */
 
 typedef struct reading {
-    const st_node *name;
-    st_name_form form;
+    st_name *name;
     st_name_value_fn *each;
     void *context;
-    bool has_points, fits, found;
     pf_buffer values[2]; /* as written, and with its strings and points interpreted */
     const st_node *only; /* the member that they are of, if there is just one: many labels have the same constraint */
 } reading;
 
-/* JSON has no dates, and a text no kinds at all. A code such as 007 is no number. */
-static sluice_status interpret(const reading *name, const st_node *node, pf_buffer *value, sluice_error *err)
+static sluice_status interpret(const st_name *name, const st_node *node, pf_buffer *value, sluice_error *err)
 {
-    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_BOOL, ST_INT64, ST_UINT64, ST_FLOAT64};
-    const bool is_code =
-        node->kind == ST_NODE_STRING && node->length > 1 && node->text[0] == '0' && node->text[1] != '.';
-    const bool is_text = name->form == ST_NAME_TEXT && !is_code;
-    for (size_t i = 0; node->kind == ST_NODE_STRING && i < (is_text ? sizeof types / sizeof *types : 2); i++) {
-        st_datum_room room = {0}; /* these types need no buffer */
-        st_datum datum;
-        if (st_datum_parse(types[i], (st_text_style){0}, node->text, node->length, &room, &datum, NULL) == SLUICE_OK)
-            return st_canonical_datum(types[i], datum, value, err);
-    }
+    st_datum_room room = {0}; /* the types of st_bare_parse need no buffer */
+    st_datum datum;
+    const st_type type = node->kind == ST_NODE_STRING ? st_bare_parse(node, name->form, &room, &datum) : ST_STRING;
+    if (type != ST_STRING)
+        return st_canonical_datum(type, datum, value, err);
     return st_canonical_node(node, name->has_points, value, err);
 }
 
-static sluice_status read_as(reading *name, const st_rule *rule, sluice_error *err)
+static sluice_status read_as(reading *state, const st_rule *rule, sluice_error *err)
 {
-    const bool is_object = name->name->kind == ST_NODE_OBJECT;
-    pf_buffer *values = name->values;
-    if (name->form != ST_NAME_PROPERTIES && rule->count != (is_object ? name->name->count : 1))
+    st_name *name = state->name;
+    const bool is_object = name->value->kind == ST_NODE_OBJECT;
+    pf_buffer *values = state->values;
+    if (name->form != ST_NAME_PROPERTIES && rule->count != (is_object ? name->value->count : 1))
         return SLUICE_OK;
     for (uint32_t i = 0; i < rule->count; i++) {
-        const st_node *member = is_object ? st_node_member(name->name, rule->properties[i]) : name->name;
+        const st_node *member = is_object ? st_node_member(name->value, rule->properties[i]) : name->value;
         if (!member || member->kind == ST_NODE_NULL)
             return SLUICE_OK;
-        if (rule->count == 1 && member == name->only)
+        if (rule->count == 1 && member == state->only)
             break;
         if (i == 0)
             values[0].length = values[1].length = 0;
-        name->only = rule->count == 1 ? member : NULL;
+        state->only = rule->count == 1 ? member : NULL;
         PF_TRY(st_canonical_node(member, false, &values[0], err));
         PF_TRY(interpret(name, member, &values[1], err));
     }
-    name->fits = true;
-    PF_TRY(name->each(name->context, rule, st_bytes_of(&values[0]), &name->found, err));
-    if ((name->form != ST_NAME_TEXT && name->found) ||
+    name->is_understood = true;
+    PF_TRY(state->each(state->context, rule, st_bytes_of(&values[0]), &name->is_found, err));
+    if ((name->form != ST_NAME_TEXT && name->is_found) ||
         st_canonical_equal(st_bytes_of(&values[0]), st_bytes_of(&values[1])))
         return SLUICE_OK;
-    return name->each(name->context, rule, st_bytes_of(&values[1]), &name->found, err);
+    return state->each(state->context, rule, st_bytes_of(&values[1]), &name->is_found, err);
 }
+
+/* A rival never decides the node. If another node is found already, `each` notices that they are several. */
+static sluice_status read_bare(reading *state, st_bare_rules *rules, sluice_error *err)
+{
+    st_name *name = state->name;
+    name->is_understood |= st_bare_decide(name, rules);
+    for (size_t i = 0; i < rules->count; i++)
+        if (rules->items[i].role == ST_BARE_MEANT)
+            PF_TRY(read_as(state, rules->items[i].rule, err));
+    const bool was_found = name->is_found;
+    for (size_t i = 0; i < rules->count && !name->doubt[0]; i++) {
+        const st_bare_rule *rival = &rules->items[i];
+        if (rival->role != ST_BARE_RIVAL)
+            continue;
+        PF_TRY(read_as(state, rival->rule, err));
+        if (name->is_found && !was_found) {
+            name->doubt[0] = rival->other;
+            name->doubt[1] = rival->rule->properties[0];
+        }
+    }
+    return SLUICE_OK;
+}
+
+typedef enum rule_set {
+    OWN_RULES,    /* of the scope's labels */
+    GAINED_RULES, /* of the labels that the rows of the scope's type may have gained */
+    OTHER_RULES   /* of labels that the scope lacks, but that its nodes may have too */
+} rule_set;
 
 static bool may_overlap(const st_schema *schema, const st_rule *rule, const st_scope *scope)
 {
@@ -70,38 +91,47 @@ static bool may_overlap(const st_schema *schema, const st_rule *rule, const st_s
     return false;
 }
 
-sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
-                             bool has_points, st_name_value_fn *each, void *context, sluice_error *err)
+/* `type` is the scope's, or NULL. */
+static bool is_in_set(const st_name *name, const st_type_def *type, const st_rule *rule, rule_set set)
 {
-    const st_type_def *type = scope->type ? st_schema_find(schema, scope->type) : NULL;
-    reading state = {name, form, each, context, .has_points = has_points};
+    if (set == OTHER_RULES)
+        return rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && rule->scope.count > 0 &&
+               st_scopes_shared(&rule->scope, name->scope) == 0 && may_overlap(name->schema, rule, name->scope);
+    const st_coverage coverage = st_rule_coverage(rule, name->scope, type);
+    if (set == GAINED_RULES)
+        return coverage == ST_COVERS_OTHER_LABELS;
+    return coverage >= ST_COVERS_SOME || (name->value->kind != ST_NODE_OBJECT && st_bare_is_foreign(name, rule));
+}
+
+static sluice_status read_by_rules(st_name *name, rule_set set, st_name_value_fn *each, void *context,
+                                   sluice_error *err)
+{
+    const st_schema *schema = name->schema;
+    const st_type_def *type = name->scope->type ? st_schema_find(schema, name->scope->type) : NULL;
+    reading state = {name, each, .context = context};
+    st_bare_rules bare = {0};
     sluice_status status = SLUICE_OK;
-    for (int of_others = 0; of_others <= 1 && !state.fits; of_others++)
-        for (uint32_t i = 0; i < schema->rule_count && status == SLUICE_OK; i++) {
-            const st_rule *rule = &schema->rules[i];
-            const st_coverage coverage = st_rule_coverage(rule, scope, type);
-            if ((of_others ? coverage == ST_COVERS_OTHER_LABELS : coverage >= ST_COVERS_SOME) &&
-                (rule->kind != ST_RULE_KEY || name->kind == ST_NODE_OBJECT || st_rule_is_spread(schema, rule)))
-                status = read_as(&state, rule, err);
-        }
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++) {
+        if (!is_in_set(name, type, rule, set))
+            continue;
+        if (name->value->kind == ST_NODE_OBJECT)
+            PF_GOTO(status, done, read_as(&state, rule, err));
+        else
+            PF_GOTO(status, done, PF_ARRAY_PUSH(&bare, err, (st_bare_rule){.rule = rule}));
+    }
+    if (name->value->kind != ST_NODE_NULL)
+        status = read_bare(&state, &bare, err);
+done:
+    free(bare.items);
     pf_buffer_free(&state.values[0]);
     pf_buffer_free(&state.values[1]);
     return status;
 }
 
-/* As st_name_values, by the constraints of labels that the scope lacks, but that its nodes may have too. */
-static sluice_status name_by_other_labels(const st_schema *schema, const st_scope *scope, reading *name,
-                                          sluice_error *err)
+sluice_status st_name_values(st_name *name, st_name_value_fn *each, void *context, sluice_error *err)
 {
-    sluice_status status = SLUICE_OK;
-    name->has_points = st_schema_has_points(schema);
-    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count && status == SLUICE_OK; rule++)
-        if (rule->kind == ST_RULE_UNIQUE && !rule->scope.edges && rule->scope.count > 0 &&
-            st_scopes_shared(&rule->scope, scope) == 0 && may_overlap(schema, rule, scope))
-            status = read_as(name, rule, err);
-    pf_buffer_free(&name->values[0]);
-    pf_buffer_free(&name->values[1]);
-    return status;
+    PF_TRY(read_by_rules(name, OWN_RULES, each, context, err));
+    return name->is_understood ? SLUICE_OK : read_by_rules(name, GAINED_RULES, each, context, err);
 }
 
 /* ---- finding ---- */
@@ -113,7 +143,6 @@ typedef struct name_search {
     size_t length;
     PF_ARRAY(st_table_reader *) readers; /* of the scope's types */
     bool is_possible;                    /* the name has the form of some key or unique value */
-    bool has_constraint;                 /* it has that of a unique value */
     const st_rule *missed;               /* see find_uncovered */
     st_element node;
     st_elements found;
@@ -160,7 +189,7 @@ static sluice_status find_by_key(name_search *search, st_table_reader *reader, s
 static sluice_status find_value(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
 {
     name_search *search = context;
-    search->is_possible = search->has_constraint = true;
+    search->is_possible = true;
     search->found.count = 0;
     if (search->naming->sought)
         PF_TRY(search->naming->sought(search->naming->context, rule, value, err));
@@ -188,14 +217,12 @@ static sluice_status find_uncovered(void *context, const st_rule *rule, st_datum
 }
 
 /* Such a constraint need not cover all nodes of the scope. So before a name counts as unknown, the others are searched too. */
-static sluice_status find_by_other_labels(name_search *search, const st_node *name, st_name_form form,
-                                          sluice_error *err)
+static sluice_status find_by_other_labels(name_search *search, st_name *name, sluice_error *err)
 {
-    const st_scope *scope = search->naming->scope;
-    PF_TRY(name_by_other_labels(search->schema, scope, &(reading){name, form, find_value, .context = search}, err));
+    PF_TRY(read_by_rules(name, OTHER_RULES, find_value, search, err));
     if (search->node.reader)
         return SLUICE_OK;
-    PF_TRY(name_by_other_labels(search->schema, scope, &(reading){name, form, find_uncovered, .context = search}, err));
+    PF_TRY(read_by_rules(name, OTHER_RULES, find_uncovered, search, err));
     if (!search->missed)
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "a name is neither a key nor a unique value",
@@ -205,25 +232,17 @@ static sluice_status find_by_other_labels(name_search *search, const st_node *na
     return SLUICE_USAGE;
 }
 
-static sluice_status find_by_value(name_search *search, sluice_error *err)
+static sluice_status find_by_value(name_search *search, st_name *name, sluice_error *err)
 {
-    const st_node text = {ST_NODE_STRING, .text = search->name, .length = search->length};
-    st_tree *tree = NULL;
-    if ((search->naming->json || search->name[0] == '{') &&
-        st_tree_parse(search->name, search->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
-                      NULL) == SLUICE_RESOURCE_LIMIT)
-        return pf_fail_memory(err);
-    if (!tree && search->naming->json)
+    PF_TRY(st_name_values(name, find_value, search, err));
+    if (!name->is_understood && !name->scope->type && name->scope->count > 0)
+        PF_TRY(find_by_other_labels(search, name, err));
+    if (!name->doubt[0])
         return SLUICE_OK;
-    const st_scope *scope = search->naming->scope;
-    const st_node *name = tree ? st_tree_root(tree) : &text;
-    const st_name_form form = tree ? ST_NAME_JSON : ST_NAME_TEXT;
-    sluice_status status = st_name_values(search->schema, scope, name, form, st_schema_has_points(search->schema),
-                                          find_value, search, err);
-    if (status == SLUICE_OK && !search->has_constraint && !scope->type && scope->count > 0)
-        status = find_by_other_labels(search, name, form, err);
-    st_tree_free(tree);
-    return status;
+    pf_fail_private(err, SLUICE_USAGE, "a name may mean several properties", "%.*s may mean the %s or the %s of a node",
+                    SHOWN_BYTES, search->name, name->doubt[0], name->doubt[1]);
+    pf_hint(err, "give the property too, as in {\"%s\": ...}", name->doubt[0]);
+    return SLUICE_USAGE;
 }
 
 static sluice_status refuse_name(const name_search *search, sluice_error *err)
@@ -244,7 +263,7 @@ static sluice_status refuse_name(const name_search *search, sluice_error *err)
     return SLUICE_USAGE;
 }
 
-static sluice_status find_node(name_search *search, sluice_error *err)
+static sluice_status find_node(name_search *search, st_name *name, sluice_error *err)
 {
     const st_schema *schema = search->schema;
     for (uint32_t i = 0; i < schema->type_count && !schema->types[i].edge; i++) {
@@ -254,12 +273,29 @@ static sluice_status find_node(name_search *search, sluice_error *err)
             continue;
         PF_TRY(st_table_reader_get(search->naming->snapshot, schema->types[i].table, &reader, err));
         PF_TRY(PF_ARRAY_PUSH(&search->readers, err, reader));
-        if (strlen(search->name) == search->length)
+        if (strlen(search->name) == search->length && st_name_may_be_key(name, &schema->types[i]))
             PF_TRY(find_by_key(search, reader, err));
     }
-    if (!search->node.reader)
-        PF_TRY(find_by_value(search, err));
+    const bool is_malformed = search->naming->json && name->form != ST_NAME_JSON;
+    if (!search->node.reader && !is_malformed)
+        PF_TRY(find_by_value(search, name, err));
     return search->is_possible || search->readers.count == 0 ? SLUICE_OK : refuse_name(search, err);
+}
+
+/* A text that starts like a JSON object, but is none, is a string. */
+static sluice_status parse_and_find(name_search *search, sluice_error *err)
+{
+    const st_node text = {ST_NODE_STRING, .text = search->name, .length = search->length};
+    st_tree *tree = NULL;
+    if ((search->naming->json || search->name[0] == '{') &&
+        st_tree_parse(search->name, search->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
+                      NULL) == SLUICE_RESOURCE_LIMIT)
+        return pf_fail_memory(err);
+    st_name name = {search->schema, search->naming->scope, tree ? st_tree_root(tree) : &text,
+                    tree ? ST_NAME_JSON : ST_NAME_TEXT, .has_points = st_schema_has_points(search->schema)};
+    const sluice_status status = find_node(search, &name, err);
+    st_tree_free(tree);
+    return status;
 }
 
 sluice_status st_node_find(const st_naming *naming, const char *name, size_t length, st_element *ret_node,
@@ -268,7 +304,7 @@ sluice_status st_node_find(const st_naming *naming, const char *name, size_t len
     char *text = NULL;
     PF_TRY(PF_NEW(text, length + 1, err));
     name_search search = {naming, naming->snapshot->view->schema, memcpy(text, name, length), .length = length};
-    const sluice_status status = find_node(&search, err);
+    const sluice_status status = parse_and_find(&search, err);
     *ret_node = search.node;
     free(search.readers.items);
     free(search.found.items);

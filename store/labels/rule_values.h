@@ -65,21 +65,42 @@ typedef struct st_naming {
     const bool *types; /* optional, by the schema's types: only these are searched */
 } st_naming;
 
-/* The node of the scope with this key (key_text.h), or else with this value of a constraint on one property: the text 3
- * stands for a number or a string. A JSON object, also as a text, gives the properties of a constraint by name.
+/* The node of the scope with this `_id`, key (key_text.h) or unique value. bare_names.h decides the property of a single value, and
+ * the text 3 stands for a number or a string there. A JSON object, also as a text, gives the properties of a constraint by name.
  * If no constraint of the scope's labels fits, those of the other labels of its nodes apply.
- * ret_node->reader is NULL if there is none. USAGE if several nodes match, or if the name can be neither a key nor a
- * unique value. */
+ * ret_node->reader is NULL if there is none. USAGE if several nodes match, if the property is in doubt, or if the name can be neither
+ * a key nor a unique value. */
 sluice_status st_node_find(const st_naming *naming, const char *name, size_t length, st_element *ret_node,
                            sluice_error *err);
-/* Its second step, for a caller with rows of its own: calls `each` for the unique values that the name can stand for. With
- * ST_NAME_PROPERTIES, the object may have other properties too. *found: the caller has a node by now. With
- * `has_points`, a tag $point stands for a point as well as for a map. */
+
+/* The steps of that search follow, for a caller with rows of its own. */
+
+/* With ST_NAME_PROPERTIES, the object may have other properties than a constraint's. */
 typedef enum st_name_form { ST_NAME_TEXT, ST_NAME_JSON, ST_NAME_PROPERTIES } st_name_form;
+
+typedef struct st_name {
+    const st_schema *schema;
+    const st_scope *scope;
+    const st_node *value;
+    st_name_form form;
+    bool has_points;            /* a tag $point stands for a point as well as for a map */
+    const st_schema *grown;     /* optional: the schema with the columns that the write has added */
+    const uint8_t *given_kinds; /* optional, by rule: st_bare_kind_of its values, which overrides the columns unless 0 */
+    const char *respelled;      /* optional: the standard text of a bare value that is in its input's declared format */
+
+    bool is_found;      /* the caller has a node by now */
+    bool is_understood; /* the name has the form of a declared key or a unique value */
+    const char *doubt
+        [2]; /* if set, the caller must refuse the name, which may mean either property. A node has it in the second */
+} st_name;
+
+/* May the name be sought among the keys of this type, which is in the scope? */
+bool st_name_may_be_key(const st_name *name, const st_type_def *type);
+/* Calls `each` for the unique values that the name can stand for, and sets its last members. *found is name->is_found. */
 typedef sluice_status st_name_value_fn(void *context, const st_rule *rule, st_datum value, bool *found,
                                        sluice_error *err);
-sluice_status st_name_values(const st_schema *schema, const st_scope *scope, const st_node *name, st_name_form form,
-                             bool has_points, st_name_value_fn *each, void *context, sluice_error *err);
+sluice_status st_name_values(st_name *name, st_name_value_fn *each, void *context, sluice_error *err);
+
 /* Appends a JSON object by which a person would know the row, such as {"name":"Ada"}: its declared key, or else a unique
  * value, for which *ret_unique (optional) is true; or else its `name`, `title`, `id` or first property; or else {}. */
 sluice_status st_row_caption(st_element row, pf_buffer *json, bool *ret_unique, sluice_error *err);

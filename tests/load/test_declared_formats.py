@@ -192,7 +192,7 @@ class DeclaredFormats(ProgramTest):
             with self.subTest(name, heading=heading), self.assertRaisesRegex(sluice.SluiceError, "declared format"):
                 graph.load({name: self.csv([heading, "to"], ["1.23", "1234"])}, decimal_comma=True)
         graph.query("CREATE (:D {k: 2.0, name: '2.5'})")
-        graph.load({":E": self.csv(["from", "to"], ["2.5", "1234"])}, decimal_comma=True)
+        graph.load({":E": self.csv(["from.name", "to"], ["2.5", "1234"])}, decimal_comma=True)
         self.assertEqual(self.take_edges(graph), ["2.5b"])
 
 

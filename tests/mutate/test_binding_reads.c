@@ -13,7 +13,7 @@ static const char schema[] =
 
 #define NODE(op, key, set) "{\"op\":\"" op "\",\"node\":\":P\",\"key\":" key ",\"set\":{" set "}}\n"
 #define U(value)           "\"u\":\"" value "\""
-#define EDGE_FROM_ONE      "{\"op\":\"insert\",\"edge\":\":E\",\"from\":\"one\",\"to\":3}\n"
+#define EDGE_FROM_ONE      "{\"op\":\"insert\",\"edge\":\":E\",\"from\":{" U("one") "},\"to\":3}\n"
 #define T(op, set)         "{\"op\":\"" op "\",\"edge\":\":T\",\"from\":[1,\"a\"],\"to\":3,\"set\":{" set "}}\n"
 
 static const char base[] = NODE("insert", "1", U("one")) NODE("insert", "2", "")
@@ -31,8 +31,8 @@ static const struct race {
     {NODE("update", "1", U("was")), EDGE_FROM_ONE, SLUICE_CONSTRAINT_ENDPOINT, 1, "E", ""},
     /* a value that was absent appears */
     {NODE("update", "2", U("two")),
-     "{\"op\":\"assert\",\"node\":\":P\",\"key\":\"two\",\"absent\":true}\n" EDGE_FROM_ONE, SLUICE_WRITE_CONFLICT, 1,
-     "E", ""},
+     "{\"op\":\"assert\",\"node\":\":P\",\"key\":{" U("two") "},\"absent\":true}\n" EDGE_FROM_ONE,
+     SLUICE_WRITE_CONFLICT, 1, "E", ""},
     /* the endpoints get an edge */
     {T("insert", "\"_id\":7"), T("upsert", "\"w\":1"), SLUICE_OK, 2, "T", "[[1,\"a\"],3,7,1]\n"},
     /* a column that was to be retyped gets a value */

@@ -116,8 +116,9 @@ typedef struct bind_end {
     st_source *source; /* NULL: the loader finds this endpoint */
     uint32_t column;   /* the only one that names it; IMP_NONE: several do */
     bool *rules;       /* per rule of the base: its one property names the nodes. NULL: there is no quick search */
+    uint8_t *meanings; /* per such rule and form of a cell: is it meant? NULL: the heading names the property */
     bool is_stated;    /* its heading names a label or a property that the declared endpoint does not imply */
-    const char *key;   /* the property that a plain heading means; NULL: a key or any unique value */
+    const char *key;   /* the property that a plain heading means; NULL: each value decides (st_name_values) */
 } bind_end;
 
 typedef enum bind_identity { /* of a relationship, besides its endpoints */
@@ -327,10 +328,11 @@ typedef struct bind_state {
     /* Its indexes */
     PF_ARRAY(bind_listed) listed;
     PF_ARRAY(bind_slice) slices;
-    bool *sought_rules;  /* per rule of the base: are elements sought by it? */
-    bool *indexed_rules; /* per rule of the base: are nodes sought by it? */
-    bool uses_index;     /* for those; otherwise each is found by a probe */
-    bool *sought_types;  /* per type of the base: does the phase `seek` list its relationships, instead of `list`? */
+    bool *sought_rules;   /* per rule of the base: are elements sought by it? */
+    bool *indexed_rules;  /* per rule of the base: are nodes sought by it? */
+    uint8_t *given_kinds; /* as in st_name, of the inputs of nodes */
+    bool uses_index;      /* for those; otherwise each is found by a probe */
+    bool *sought_types;   /* per type of the base: does the phase `seek` list its relationships, instead of `list`? */
     uint32_t seek_tasks;
     uint32_t partitions[BIND_LISTS];
     bind_index indexes[BIND_CLAIMS];
@@ -603,7 +605,8 @@ typedef struct bind_search {
     bind_element *result;
     bool among_loaded; /* also among the nodes of this load */
     bool by_value, ambiguous;
-    uint64_t matches; /* so far; one element can match several times */
+    uint64_t matches;     /* so far; one element can match several times */
+    const char *doubt[2]; /* as in st_name */
 } bind_search;
 
 sluice_status bind_set_text(pf_buffer *buffer, const void *text, size_t length, sluice_error *err);

@@ -111,8 +111,10 @@ static sluice_status mark_endpoints(imp_job *job, imp_table *table, const char *
     for (int end = 0; end < 2; end++) {
         ends->types[end] = st_schema_find(job->base, labels[end]);
         ends->columns[end] = imp_column_name(job, table, columns[end]);
+        const char *prefix = end ? "to." : "from."; /* such a name chooses the property */
+        const char *kept = strncmp(ends->columns[end], prefix, strlen(prefix)) == 0 ? ends->columns[end] : "";
         table->columns[columns[end]].heading =
-            imp_format(job, labels[end][0] ? ":%s_ID(%s)" : ":%s_ID%s", end ? "END" : "START", labels[end]);
+            imp_format(job, labels[end][0] ? "%s:%s_ID(%s)" : "%s:%s_ID%s", kept, end ? "END" : "START", labels[end]);
     }
     table->bound_ends = ends;
     return SLUICE_OK;

@@ -49,6 +49,7 @@ static void begin_name(bind_end_name *name, st_name_form form, const wk_cell *ce
     name->is_bare = false;
     name->form = form;
     name->cell = cell;
+    name->respelled[0] = '\0';
 }
 
 static void add_member(bind_end_name *name, st_node member, const bind_text_format *format)
@@ -142,6 +143,18 @@ static reading read_member(const bind_end_name *name, size_t i, st_type type, ch
     return memcmp(declared.bytes, written.bytes, declared.length) == 0 ? SAME_VALUE : MISLEADING;
 }
 
+static void respell_bare_name(bind_end_name *name)
+{
+    static const st_type types[] = {ST_DATE, ST_TIMESTAMP, ST_FLOAT64};
+
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        const reading found = read_member(name, 0, types[i], name->respelled);
+        if (found != NO_VALUE && found != NO_OFFSET)
+            return;
+    }
+    name->respelled[0] = '\0';
+}
+
 static bool is_misleading_as(const bind_end_name *name, size_t i, st_type type)
 {
     char text[WK_SPELLED_MAX];
@@ -182,6 +195,20 @@ static bool has_format(const bind_end_name *name)
         if (name->formats[i])
             return true;
     return false;
+}
+
+static st_name describe_name(const bind_search *search, const bind_end_name *name)
+{
+    bind_state *binder = search->binder;
+
+    return (st_name){.schema = binder->base,
+                     .scope = &search->among->scope,
+                     .value = name->is_bare ? name->members : &name->object,
+                     .form = name->form,
+                     .has_points = bind_reads_point_tags(binder),
+                     .given_kinds = binder->given_kinds,
+                     .respelled = name->respelled[0] ? name->respelled : NULL,
+                     .is_found = search->result->type != NULL};
 }
 
 /* ---- declared keys ---- */
@@ -233,9 +260,11 @@ static bool may_be_key_of(const bind_end_name *name, const st_type_def *type)
 static sluice_status search_keys(bind_search *search, const bind_end_name *name, key_search_fn *each, sluice_error *err)
 {
     const st_schema *schema = search->binder->verdicts->schema;
+    const st_name meaning = describe_name(search, name);
 
     for (const st_type_def *type = schema->types; type < schema->types + schema->type_count && !type->edge; type++)
-        if (may_be_key_of(name, type) && st_scope_extent(&search->among->scope, type) != ST_NO_ROWS)
+        if (may_be_key_of(name, type) && st_scope_extent(&search->among->scope, type) != ST_NO_ROWS &&
+            st_name_may_be_key(&meaning, type))
             PF_TRY(each(search, name, type, err));
     return SLUICE_OK;
 }
@@ -263,8 +292,11 @@ bool bind_has_misspelled_key(bind_state *binder, const bind_end_name *name, cons
 static sluice_status search_values(bind_search *search, const bind_end_name *name, st_name_value_fn *each,
                                    void *context, sluice_error *err)
 {
-    return st_name_values(search->binder->base, &search->among->scope, name->is_bare ? name->members : &name->object,
-                          name->form, bind_reads_point_tags(search->binder), each, context, err);
+    st_name sought = describe_name(search, name);
+
+    PF_TRY(st_name_values(&sought, each, context, err));
+    memcpy(search->doubt, sought.doubt, sizeof search->doubt);
+    return SLUICE_OK;
 }
 
 static sluice_status has_value_of(bind_state *binder, st_datum tuple, st_type type, bool *has, sluice_error *err)
@@ -314,6 +346,7 @@ static sluice_status search_respelled_values(bind_search *search, const bind_end
 
     begin_name(&name, written->form, written->cell);
     name.is_bare = written->is_bare;
+    memcpy(name.respelled, written->respelled, strlen(written->respelled) + 1);
     for (size_t i = 0; i < written->object.count; i++) {
         const bool has_time = written->formats[i] && written->formats[i]->has_time;
         const st_type types[] = {has_time != swaps ? ST_TIMESTAMP : ST_DATE, ST_TIMESTAMP, ST_FLOAT64};
@@ -374,7 +407,7 @@ static sluice_status search_object_in_cell(bind_search *search, const bind_end_n
     return status;
 }
 
-sluice_status bind_search_end_name(bind_search *search, const bind_end_name *name, sluice_error *err)
+sluice_status bind_search_end_name(bind_search *search, bind_end_name *name, sluice_error *err)
 {
     const wk_cell *cell = name->cell;
     int64_t id;
@@ -386,6 +419,8 @@ sluice_status bind_search_end_name(bind_search *search, const bind_end_name *nam
     if (search->result->type)
         return SLUICE_OK;
     search->binder->task->summary.names_by_value = true;
+    if (name->is_bare && name->formats[0])
+        respell_bare_name(name);
     return name->is_bare && cell->length > 0 && cell->text[0] == '{' ? search_object_in_cell(search, name, err)
                                                                      : search_in_two_passes(search, name, name, err);
 }

@@ -7,12 +7,17 @@
 #include "ops/input/bind/end_names.h"
 #include "ops/input/bind/verdicts.h"
 #include "ops/input/bind/window.h"
+#include "ops/input/import/links.h"
 #include "store/arrow/bits.h"
 #include "store/value/scalar.h"
 #include "worker/ingest/hints.h"
 #include <ctype.h>
 
 #define ENDPOINTS 1u /* their set among job->keys */
+
+/* The forms of a cell in the quick search. All bare values of one form mean the same property. */
+typedef enum cell_form { TEXT_WORD, TEXT_INTEGER, JSON_WORD, JSON_DIGITS, JSON_INTEGER, CELL_FORMS } cell_form;
+enum { UNDECIDED, MEANT, NOT_MEANT }; /* bind_end.meanings */
 
 static const char *word_of(bind_role end)
 {
@@ -61,8 +66,10 @@ sluice_status bind_open_end(bind_state *binder, bind_role role, sluice_error *er
                      .name_length = property ? strlen(property) : 0};
     const st_node object = {ST_NODE_OBJECT, .first = &value, .count = 1};
     PF_TRY(PF_NEW(end->rules, binder->base->rule_count, err));
-    return st_name_values(binder->base, &end->source->scope, property ? &object : &value, ST_NAME_TEXT, false,
-                          mark_rule, &(rule_marks){binder, end->rules}, err);
+    if (!property)
+        PF_TRY(PF_NEW(end->meanings, (size_t)binder->base->rule_count * CELL_FORMS, err));
+    st_name name = {binder->base, &end->source->scope, property ? &object : &value, .form = ST_NAME_TEXT};
+    return st_name_values(&name, mark_rule, &(rule_marks){binder, end->rules}, err);
 }
 
 void bind_forget_searches(bind_state *binder)
@@ -149,6 +156,7 @@ static void begin_probe(const bind_state *binder, const bind_end *end, const wk_
     const shape form = end->rules ? find_shape(&cells[end->column], &integer) : DOUBTFUL;
 
     probe->match = NULL;
+    probe->is_integer = form == INTEGER;
     probe->is_begun = form == WORD || (form == INTEGER && !bind_may_be_id(binder, integer));
     if (!probe->is_begun)
         return;
@@ -210,13 +218,76 @@ static sluice_status log_match(bind_state *binder, const bind_probe *probe, slui
     return bind_log_sought(binder, probe->hash, err);
 }
 
+static cell_form form_of(const wk_cell *cell, bool is_integer)
+{
+    if (cell->kind == WK_CELL_NUMBER)
+        return JSON_INTEGER;
+    if (cell->kind > WK_CELL_STORED)
+        return is_integer ? JSON_DIGITS : JSON_WORD;
+    return is_integer ? TEXT_INTEGER : TEXT_WORD;
+}
+
+/* A declared format, such as %Y%m%d, makes a date of some words or integers. */
+static bool is_date(const bind_input *input, uint32_t column, const wk_cell *cell)
+{
+    const bind_text_format *format = input->fields.items[column].end_format;
+    char text[WK_SPELLED_MAX];
+
+    return format && wk_spelling_applies(&format->spelling, ST_TIMESTAMP) &&
+           wk_respell(&format->spelling, ST_TIMESTAMP, cell->text, cell->length, text) > 0;
+}
+
+static sluice_status find_in_rule(void *context, const st_rule *rule, st_datum value, bool *found, sluice_error *err)
+{
+    const st_rule *const *holder = context;
+
+    (void)value, (void)err;
+    *found |= rule == *holder;
+    return SLUICE_OK;
+}
+
+/* Would the full search accept a node that has a bare value of this form under the rule? */
+static sluice_status decide_meaning(const bind_state *binder, const bind_end *end, const st_rule *rule, cell_form form,
+                                    uint8_t *ret_meaning, sluice_error *err)
+{
+    const bool is_word = form == TEXT_WORD || form == JSON_WORD;
+    const st_node sample = {form == JSON_INTEGER ? ST_NODE_NUMBER : ST_NODE_STRING, .text = is_word ? "x" : "1",
+                            .length = 1};
+    st_name name = {binder->base, &end->source->scope, &sample, form >= JSON_WORD ? ST_NAME_JSON : ST_NAME_TEXT,
+                    .given_kinds = binder->given_kinds};
+
+    PF_TRY(st_name_values(&name, find_in_rule, (void *)&rule, err));
+    *ret_meaning = name.is_found && !name.doubt[0] ? MEANT : NOT_MEANT;
+    return SLUICE_OK;
+}
+
+/* Does the endpoint mean the property in which the probe has found it? */
+static sluice_status check_meaning(const bind_state *binder, bind_role role, const bind_probe *probe, bool *ret_meant,
+                                   sluice_error *err)
+{
+    const bind_end *end = &binder->input->ends[role];
+
+    *ret_meant = true;
+    if (!end->meanings)
+        return SLUICE_OK;
+    const wk_cell *cell = &binder->held->cells[end->column];
+    const cell_form form = form_of(cell, probe->is_integer);
+    uint8_t *meaning = &end->meanings[(size_t)probe->match->rule * CELL_FORMS + form];
+    if (*meaning == UNDECIDED)
+        PF_TRY(decide_meaning(binder, end, &binder->base->rules[probe->match->rule], form, meaning, err));
+    *ret_meant = *meaning == MEANT && !is_date(binder->input, end->column, cell);
+    return SLUICE_OK;
+}
+
 static sluice_status take_match(bind_state *binder, bind_role role, const bind_probe *probe, bool *ret_found,
                                 sluice_error *err)
 {
     st_source *among = binder->input->ends[role].source;
     const st_type_def *type = &binder->verdicts->schema->types[probe->match->type];
-    bool belongs = st_has_generated_key(type);
+    bool belongs = false;
 
+    if (st_has_generated_key(type))
+        PF_TRY(check_meaning(binder, role, probe, &belongs, err));
     if (belongs && probe->is_stored && (among->type || among->alias || among->scope.count > 0)) {
         st_element row;
         PF_TRY(bind_stored_row(binder, probe->match, &row, err));
@@ -270,6 +341,22 @@ static sluice_status recall(bind_state *binder, const imp_key *entry, bind_eleme
     return bind_set_text(&node->key, binder->keys.data + entry->row_hash + sizeof length, length, err);
 }
 
+static sluice_status refuse_doubt(const bind_search *search, bind_role end, const char *shown, sluice_error *err)
+{
+    bind_state *binder = search->binder;
+    const imp_bound_link *link = binder->input->table->bound_link;
+    char hint[sizeof binder->fault.hint];
+
+    if (link)
+        (void)snprintf(hint, sizeof hint, "give the property after the link's target, as in %s.%s", link->labels[1],
+                       search->doubt[0]);
+    else
+        (void)snprintf(hint, sizeof hint, "give the property in the header row, as in %s.%s", word_of(end),
+                       search->doubt[0]);
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_ENDPOINT, hint, "column %s: %s may mean the %s or the %s of a node",
+                       word_of(end), shown, search->doubt[0], search->doubt[1]);
+}
+
 static sluice_status refuse_end(const bind_search *search, bind_role end, const bind_end_name *name, sluice_error *err)
 {
     const st_scope *scope = &search->among->scope;
@@ -285,6 +372,8 @@ static sluice_status refuse_end(const bind_search *search, bind_role end, const 
         return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_ENDPOINT,
                            "give the property or the label in the header row, as in from.name or :START_ID(Person)",
                            "column %s: %s matches several nodes", word_of(end), shown);
+    if (search->doubt[0])
+        return refuse_doubt(search, end, shown, err);
     const char *hint =
         search->binder->mode == CO_LOAD_SYNC
             ? "add the node, or a unique constraint on the property that names it, or remove the edge"
@@ -318,7 +407,7 @@ static sluice_status find_fully(bind_state *binder, bind_role end, sluice_error 
         return recall(binder, known, node, err);
     node->type = NULL;
     PF_TRY(bind_search_end_name(&search, &name, err));
-    if (search.ambiguous || !node->type)
+    if (search.ambiguous || search.doubt[0] || !node->type)
         return refuse_end(&search, end, &name, err);
     if (bind_has_misspelled_key(binder, &name, node))
         return refuse_misspelled_key(binder, end, name.cell, err);

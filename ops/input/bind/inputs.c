@@ -4,6 +4,7 @@
 #include "ops/input/bind/leader.h"
 #include "ops/input/bind/verdicts.h"
 #include "store/format/mix.h"
+#include "store/labels/bare_names.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/nearest.h"
 #include "store/schema/open_hint.h"
@@ -425,12 +426,30 @@ static sluice_status divide_pieces(bind_state *binder, sluice_error *err)
     return PF_ARRAY_PUSH(&binder->tasks, err, (uint32_t)binder->pieces.count);
 }
 
+/* The empty column of a new constraint gets its type only after the endpoints are found, so the inputs must tell the kinds. */
+static sluice_status list_given_kinds(bind_state *binder, sluice_error *err)
+{
+    PF_TRY(PF_NEW(binder->given_kinds, binder->base->rule_count, err));
+    for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
+        for (size_t i = 0; !input->edge && i < input->rules.count; i++) {
+            const st_rule *rule = input->rules.items[i];
+            const bind_field *field = &input->fields.items[bind_find_field(input, rule->properties[0])];
+            uint8_t *kinds = &binder->given_kinds[bind_rule_number(binder, rule)];
+            if (field->type != WK_UNTYPED)
+                *kinds |= st_bare_kind_of(field->type);
+            if (field->stored_type != WK_UNTYPED)
+                *kinds |= st_bare_kind_of(field->stored_type);
+        }
+    return SLUICE_OK;
+}
+
 sluice_status bind_open_inputs(bind_state *binder, sluice_error *err)
 {
     if (binder->base->rule_count >= BIND_NO_RULE)
         return pf_fail(err, SLUICE_RESOURCE_LIMIT, "a load by label takes at most %u rules", BIND_NO_RULE - 1);
     for (uint32_t i = 0; i < binder->input_count; i++)
         PF_TRY(open_input(binder, &binder->inputs[i], err));
+    PF_TRY(list_given_kinds(binder, err));
     binder->limits_shares = bind_limits_shares(binder);
     PF_TRY(find_repeats(binder, err));
     PF_TRY(divide_pieces(binder, err));
@@ -447,14 +466,17 @@ void bind_close_inputs(bind_state *binder)
         free(input->spread);
         bind_texts_free(&input->members);
         st_labels_free(&input->labels);
-        free(input->ends[BIND_FROM].rules);
-        free(input->ends[BIND_TO].rules);
+        for (bind_role end = BIND_FROM; end <= BIND_TO; end++) {
+            free(input->ends[end].rules);
+            free(input->ends[end].meanings);
+        }
     }
     for (size_t i = 0; i < binder->sources.count; i++)
         st_source_close(binder->sources.items[i]);
     free(binder->sources.items);
     pf_number_map_free(&binder->source_numbers);
     free(binder->inputs);
+    free(binder->given_kinds);
     free(binder->pieces.items);
     free(binder->tasks.items);
 }

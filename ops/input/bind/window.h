@@ -14,7 +14,7 @@ typedef struct bind_probe { /* of the indexes of nodes, with the text of one cel
     uint32_t check;
     const bind_entry *match; /* NULL: there is none, or only a full search can tell */
     uint64_t number;         /* of that in its index */
-    bool is_begun, is_stored;
+    bool is_begun, is_stored, is_integer;
 } bind_probe;
 
 typedef struct bind_held_row {
