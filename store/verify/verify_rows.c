@@ -221,15 +221,19 @@ static sluice_status check_runs(const rows_check *check, st_table_reader *reader
 
 /* ---- tables ---- */
 
+/* The totals are those of the stored list, whose size differs from that of a reader's tails. */
 static sluice_status check_totals(rows_check *check, const st_table_reader *reader, sluice_error *err)
 {
     const st_table_entry *entry = st_view_table(check->snapshot->view, reader->table);
     uint64_t rows = 0, bytes = 0;
     char object[64];
-    for (uint32_t i = 0; i < reader->list.count; i++) {
-        rows += reader->list.fragments[i].fragment.rows - reader->list.dead_count[i];
-        bytes += reader->list.fragments[i].fragment.bytes;
+    st_table_list stored = {0};
+    PF_TRY(st_table_materialise(reader->graph, check->snapshot->view, reader->table, &stored, err));
+    for (uint32_t i = 0; i < stored.count; i++) {
+        rows += stored.fragments[i].fragment.rows - stored.dead_count[i];
+        bytes += stored.fragments[i].fragment.bytes;
     }
+    st_table_list_free(&stored);
     if (entry ? entry->rows == rows && entry->bytes == bytes : rows == 0)
         return SLUICE_OK;
     (void)snprintf(object, sizeof(object), "tables/%" PRIu64, reader->table);
