@@ -7,46 +7,6 @@
 #include "worker/ingest/text_mark.h"
 #include <string.h>
 
-/* The text from its leading sign on; NULL if it has none. Spreadsheets may skip white space before it. */
-static const char *find_sign(const char *text, const char *end)
-{
-    while (text < end && (unsigned char)*text <= ' ')
-        text++;
-    if (text < end && wk_is_formula_sign(*text))
-        return text;
-    return NULL;
-}
-
-/* Is there a word with a letter before a parenthesis, as in SUM( or LOG10 ( but not in +1 (555)? Names of functions are
- * translated, so any character beyond ASCII counts as a letter. */
-static bool calls_function(const char *text, const char *end)
-{
-    bool has_letter = false, word_has_ended = false;
-
-    for (; text < end; text++) {
-        const unsigned char byte = (unsigned char)*text;
-        if (byte == '(' && has_letter)
-            return true;
-        const bool is_letter = byte >= 0x80 || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
-        const bool continues_word = !word_has_ended && ((byte >= '0' && byte <= '9') || byte == '.' || byte == '_');
-        word_has_ended = byte <= ' ';
-        has_letter = is_letter || (has_letter && (continues_word || word_has_ended));
-    }
-    return false;
-}
-
-/* As in cmd|'/c calc'!A0. */
-static bool calls_program(const char *text, const char *end)
-{
-    const char *bar = memchr(text, '|', (size_t)(end - text));
-    return bar && memchr(bar, '!', (size_t)(end - bar));
-}
-
-static bool would_run(const char *sign, const char *end)
-{
-    return *sign == '=' || calls_function(sign, end) || calls_program(sign, end);
-}
-
 /* Would a spreadsheet compute it, as it does -2+3? A lone sign and a negative number are no formulas. */
 static bool is_formula(const char *sign, const char *end)
 {
@@ -61,8 +21,8 @@ static bool is_formula(const char *sign, const char *end)
 /* Decides whether a cell gets the mark, and notes the findings. */
 static bool choose_mark(op_csv *csv, const char *text, size_t length)
 {
-    const char *end = text + length, *sign = find_sign(text, end);
-    const bool runs = sign && would_run(sign, end);
+    const char *end = text + length, *sign = wk_find_formula_sign(text, end);
+    const bool runs = wk_would_run(text, length);
     bool marks = csv->spreadsheet && sign && (runs || is_formula(sign, end));
 
     if (csv->marks_reversibly && (runs || wk_has_text_mark(text, length)))

@@ -151,6 +151,8 @@ sluice_status op_read_inputs(op_call *call, bool untyped, co_load_options *optio
     if (op_field_index(call->op, "allow") >= 0 && op_refuses(call, OP_WARN_READING_DOUBTFUL))
         options->dialect.refused_oddities |= WK_ODD_FOOTER;
     options->dialect.accepted_oddities = WK_ODD_ANY & ~options->dialect.refused_oddities;
+    if (op_refuses(call, OP_WARN_EXPORT_MISMATCH))
+        options->dialect.accepted_oddities &= ~(unsigned)WK_ODD_MARK;
     PF_TRY(read_common_encoding(call, &options->dialect, err));
     options->progress_context = options->reject_context = call;
     options->progress = op_on_progress;

@@ -77,10 +77,21 @@ class TextMarks(ApiTest):
         self.done("load", "./open", ":P=out/P.csv.gz")
         self.assertLessEqual(set(MARKED), {row["text"] for row in self.rows("P", "./open")})
 
-    def test_a_file_that_the_export_does_not_list_keeps_its_apostrophes(self) -> None:
+    def test_a_file_that_has_left_its_export_is_refused_unless_its_apostrophes_are_data(self) -> None:
         shutil.copy("out/P.csv", "out/mine.csv")
-        self.done("load", "./G", "P=out/mine.csv")
+        shutil.copy("out/P.csv", "P.csv")
+        self.done("init", "open", "--open")
+        for words in (("load", "./G", "P=out/mine.csv"), ("load", "./G", "P=P.csv"), ("load", "./open", ":P=P.csv"),
+                      ("import", "./new", "P.csv", "--header", "each")):
+            self.assertIn("--allow export-mismatch", self.refused(4, *words).err)
+        self.done("load", "./G", "P=out/mine.csv", "--allow", "export-mismatch")
         self.assertEqual(sorted(row["text"] for row in self.rows("P", "./G")), read_column("out/P.csv"))
+
+    def test_apostrophes_that_no_export_has_written_are_data(self) -> None:
+        self.write("bare.csv", "text\n'=1\n'+47 555\n\"'-5, cold\"\n")
+        self.write("quoted.csv", '"text"\n"\'=2"\n')
+        self.done("load", "./G", "P=bare.csv", "P=quoted.csv")
+        self.assertCountEqual([row["text"] for row in self.rows("P", "./G")], ["'=1", "'+47 555", "'-5, cold", "'=2"])
 
     def test_a_verbatim_export_has_no_marks_and_declares_none(self) -> None:
         self.done("export", "./source", "out", "--verbatim", "--force")

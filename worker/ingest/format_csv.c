@@ -3,6 +3,7 @@
  *
  * Some well-formed records are faults too, since they are hardly ever meant as one row: another header row (header_rows.h),
  * units, notes and totals (row_watch.h), and one in which two stray quotes enclose other rows. Exports are exempt.
+ * A record with the mark of an export (text_mark.h) is a fault if no schema file says whether that apostrophe is data.
  */
 #include "platform/files/decode.h"
 #include "worker/ingest/column_types.h"
@@ -12,18 +13,21 @@
 #include "worker/ingest/row_watch.h"
 #include "worker/ingest/rows_build.h"
 #include "worker/ingest/text.h"
+#include "worker/ingest/text_mark.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define FIELD_FAULTS (WK_FIELD_JUNK | WK_FIELD_BARE_CR | WK_FIELD_HOLDS_ROWS | WK_FIELD_HEADING | WK_FIELD_ODD)
+#define FIELD_FAULTS                                                                                                   \
+    (WK_FIELD_JUNK | WK_FIELD_BARE_CR | WK_FIELD_HOLDS_ROWS | WK_FIELD_HEADING | WK_FIELD_ODD | WK_FIELD_MARKED)
 #define HEADER_PIECE 4096u /* bytes per read */
 
 typedef struct csv_reader {
     const wk_columns *columns;
     wk_csv *csv;
+    const wk_input *input;
     const wk_dialect *dialect;
     char delimiter;
-    bool doubts_quotes, doubts_header;
+    bool doubts_quotes, doubts_header, doubts_marks;
     wk_header_watch header;
     wk_row_watch rows;
 } csv_reader;
@@ -184,6 +188,34 @@ static void mark_stray_quotes(const csv_reader *r, wk_record *record)
             field->flags |= WK_FIELD_HOLDS_ROWS;
 }
 
+/* An export quotes each marked cell. Other text that only begins alike, such as '+47 555, has quotes only if it needs them. */
+static bool looks_marked_by_export(const wk_record *record, const wk_field *field)
+{
+    const char *text = (const char *)record->text + field->start;
+    const size_t length = field->length;
+
+    if (!(field->flags & WK_FIELD_QUOTED) || !wk_has_text_mark(text, length))
+        return false;
+    const bool needs_quotes = memchr(text, ',', length) || memchr(text, '"', length) || memchr(text, '\n', length);
+    return !needs_quotes || text[1] == WK_TEXT_MARK || wk_would_run(text + 1, length - 1);
+}
+
+/* A writer that quotes all text also quotes its header row, and an export does not. */
+static sluice_status flag_text_marks(csv_reader *r, wk_record *record, sluice_error *err)
+{
+    for (wk_field *field = record->fields; field < record->fields + record->kept; field++) {
+        bool quotes_all_text;
+        if (!looks_marked_by_export(record, field))
+            continue;
+        PF_TRY(wk_begins_with_quote(r->input, &quotes_all_text, err));
+        r->doubts_marks = !quotes_all_text;
+        if (r->doubts_marks)
+            field->flags |= WK_FIELD_MARKED;
+        break;
+    }
+    return SLUICE_OK;
+}
+
 /* ---- records ---- */
 
 static void close_reader(void *reader)
@@ -206,12 +238,16 @@ static sluice_status open_reader(const wk_chunk_view *view, void **ret_reader, s
     if (r == NULL)
         return pf_fail_memory(err);
     *r = (csv_reader){.columns = view->columns,
+                      .input = view->input,
                       .dialect = dialect,
                       .delimiter = dialect->delimiter,
                       .doubts_quotes = dialect->doubts_quotes && !is_export,
                       .doubts_header = has_own_header && !dialect->may_repeat_header && !is_export};
-    if (!is_export && !dialect->is_exported && !dialect->is_retry)
+    if (!is_export && !dialect->is_exported && !dialect->is_retry) {
         wk_row_watch_begin(&r->rows, view->input, WK_ODD_ANY & ~dialect->accepted_oddities);
+        r->doubts_marks =
+            dialect->delimiter == ',' && !dialect->has_text_marks && !(dialect->accepted_oddities & WK_ODD_MARK);
+    }
     sluice_status status = wk_text_open(view, view->columns->mapping.field_count, &r->csv, err);
     if (status == SLUICE_OK && r->doubts_header && view->place->first_record > 0)
         status = fetch_header(r, view->input, err);
@@ -263,6 +299,8 @@ static sluice_status next(void *reader, wk_record **ret_record, sluice_error *er
         record->fields[0].flags |= WK_FIELD_HEADING;
     else if (record->open_quote >= record->offset && r->doubts_quotes)
         mark_stray_quotes(r, record);
+    if (r->doubts_marks && memchr(record->text, WK_TEXT_MARK, record->length))
+        PF_TRY(flag_text_marks(r, record, err));
     unsigned oddity;
     PF_TRY(wk_watch_row(&r->rows, record, &oddity, err));
     record->fields[0].flags |= oddity;
@@ -321,6 +359,10 @@ static void refuse_field(const wk_input *input, const wk_record *record, uint32_
         wk_fault_set(fault, SLUICE_INPUT_SYNTAX, "%s", wk_describe_odd_row(field->flags));
         wk_hint(fault, "if the row is data, add --allow %s",
                 field->flags & WK_FIELD_WORDS ? "header-doubtful" : "reading-doubtful");
+    } else if (field->flags & WK_FIELD_MARKED) {
+        wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "the first apostrophe may be an export's mark on a formula");
+        wk_hint(fault, "give the file its exported name, beside the export's .schema.csv.json; if the apostrophe is "
+                       "data, add --allow export-mismatch");
     } else if (field->flags & WK_FIELD_HOLDS_ROWS) {
         wk_rows_refuse(fault, SLUICE_INPUT_SYNTAX, name, "a quote opens here, and encloses lines that look like rows");
         wk_hint(fault, "if quotes are plain text, add --quote ''; if those lines are one value, add --quote '\"'");

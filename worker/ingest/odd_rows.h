@@ -18,7 +18,8 @@ typedef enum wk_oddity {
     WK_ODD_WORDS = 2,  /* a row has units or more names; directly below it, that may be the true one too */
     WK_ODD_TOP = 4,    /* that row is a rule or the like, or both were saved in a wrong way */
     WK_ODD_FOOTER = 8, /* a total, a note or a table at the side */
-    WK_ODD_ANY = 15
+    WK_ODD_MARK = 16,  /* the mark of an export, in a file without its schema. Only the reader finds it */
+    WK_ODD_ANY = 31
 } wk_oddity;
 
 typedef struct wk_odd_search {

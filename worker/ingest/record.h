@@ -26,7 +26,8 @@ typedef enum wk_field_flag {
     WK_FIELD_ABSENT = 4096,     /* extracted rows: the source record has no member for it */
     WK_FIELD_WORDS = 8192,      /* CSV: it begins a row of units or names (row_watch.h) */
     WK_FIELD_NOTE = 16384,      /* likewise a title or a note */
-    WK_FIELD_TOTAL = 32768
+    WK_FIELD_TOTAL = 32768,
+    WK_FIELD_MARKED = 65536 /* CSV: it is written as an export marks a formula (text_mark.h) */
 } wk_field_flag;
 
 #define WK_FIELD_ODD (WK_FIELD_WORDS | WK_FIELD_NOTE | WK_FIELD_TOTAL)

@@ -30,4 +30,9 @@ static inline bool wk_has_text_mark(const char *text, size_t length)
     return at < length && wk_is_formula_sign(text[at]);
 }
 
+/* The text from its leading sign on; NULL if it has none. Spreadsheets may skip white space before it. */
+const char *wk_find_formula_sign(const char *text, const char *end);
+/* Would a spreadsheet run it, rather than only compute it? An export marks such text by default. */
+bool wk_would_run(const char *text, size_t length);
+
 #endif
