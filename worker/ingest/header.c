@@ -1,4 +1,5 @@
 #include "worker/ingest/header.h"
+#include "store/value/point.h"
 #include "worker/ingest/hints.h"
 
 #include "platform/array.h"
@@ -248,6 +249,24 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
     return NULL;
 }
 
+/* The system that options such as {crs:WGS-84} name, if they say nothing else; NULL. */
+static const st_crs *find_crs(wk_name options)
+{
+    st_point_fields fields = {0};
+    st_point origin;
+
+    if (options.length == 0 || st_point_parse_fields(options.text, options.length, &fields))
+        return NULL;
+    for (st_point_field field = ST_POINT_X; field < ST_POINT_SRID; field++)
+        if (fields.given[field])
+            return NULL;
+    fields.given[ST_POINT_X] = fields.given[ST_POINT_Y] = true;
+    if (!st_point_from_fields(&fields, &origin))
+        return origin.crs;
+    fields.given[ST_POINT_Z] = true;
+    return st_point_from_fields(&fields, &origin) ? NULL : origin.crs;
+}
+
 /* What a heading says about the values of a column that is loaded. */
 static void take_style(resolver *r, uint32_t field, const wk_name *whole)
 {
@@ -257,7 +276,14 @@ static void take_style(resolver *r, uint32_t field, const wk_name *whole)
                        ? r->type->properties[target->column - ends].type
                        : ST_STRUCT;
 
-    const char *fault = wk_heading_style(wk_heading_split(whole->text, whole->length), type, target);
+    wk_heading heading = wk_heading_split(whole->text, whole->length);
+    if (type == ST_STRING || type == ST_LIST_OF(ST_STRING))
+        target->crs = find_crs(heading.options);
+    if (target->crs) {
+        heading.options.length = 0;
+        target->spelled = true; /* which keeps it off the quick path */
+    }
+    const char *fault = wk_heading_style(heading, type, target);
     if (fault)
         refuse(r, field, fault, whole);
 }

@@ -9,7 +9,7 @@
  * --ignore-unknown.
  *
  * Every other part of a column name is followed or refused, never ignored: `[]` (list items joined by ";"), id spaces, and the
- * options {timezone:+02:00}, {separator:|} and {empty:null} (a missing value never takes a default).
+ * options {timezone:+02:00}, {separator:|}, {crs:WGS-84} and {empty:null} (a missing value never takes a default).
  */
 #ifndef WORKER_INGEST_HEADER_H
 #define WORKER_INGEST_HEADER_H
@@ -38,7 +38,8 @@ typedef struct wk_target {
     st_text_style style;
     char *format; /* of the spelling (owned) */
     wk_spelling spelling;
-    bool spelled; /* it is not zero */
+    bool spelled;             /* it is not zero */
+    const struct st_crs *crs; /* of the points in its text that name none; NULL */
     bool empty_is_null;
     bool is_typed;     /* its heading or --type states a type */
     bool null_words;   /* as in wk_dialect */

@@ -1,3 +1,4 @@
+#include "store/value/point.h"
 #include "worker/ingest/rows_build.h"
 
 #include "platform/array.h"
@@ -205,6 +206,7 @@ void wk_rows_free(wk_rows *rows)
     free(rows->quick);
     pf_buffer_free(&rows->room.buffer);
     pf_buffer_free(&rows->absent);
+    pf_buffer_free(&rows->points);
     free(rows);
 }
 
@@ -309,6 +311,38 @@ sluice_status wk_rows_datum(wk_rows *rows, const wk_target *target, const wk_slo
     return SLUICE_OK;
 }
 
+/* Would this text, from { to }, be another point or none if it were read without the system? */
+static bool depends_on_crs(const char *text, size_t length, const st_crs *crs)
+{
+    const st_point_fields stated = {.given[ST_POINT_CRS] = true, .numbers[ST_POINT_CRS] = crs->srid};
+    st_point_fields own = {0};
+    st_point with, without;
+
+    if (st_point_parse_fields(text + 1, length - 2, &own) || own.given[ST_POINT_CRS] || own.given[ST_POINT_SRID])
+        return false;
+    if (st_point_parse_any(text, length, own, &without))
+        return !st_point_parse_any(text, length, stated, &with);
+    return without.crs != crs;
+}
+
+/* Copies the text, and names the system in each point that needs it, so that {x:1,y:2} keeps its meaning without the heading. */
+static sluice_status add_crs(const st_crs *crs, wk_name text, pf_buffer *copy, sluice_error *err)
+{
+    const char *at = text.text, *const end = at + text.length;
+
+    copy->length = 0;
+    for (const char *open; (open = memchr(at, '{', (size_t)(end - at)));) {
+        const char *close = memchr(open, '}', (size_t)(end - open));
+        if (!close)
+            break;
+        PF_TRY(pf_buffer_append(copy, at, (size_t)(close - at), err));
+        if (depends_on_crs(open, (size_t)(close + 1 - open), crs))
+            PF_TRY(pf_buffer_append_format(copy, err, ",crs:%s", crs->name));
+        at = close;
+    }
+    return pf_buffer_append(copy, at, (size_t)(end - at), err);
+}
+
 static sluice_status parse_spelled(wk_rows *rows, const wk_target *target, st_type type, const char *text,
                                    size_t length, st_datum *ret_value, sluice_error *err)
 {
@@ -400,6 +434,11 @@ sluice_status wk_rows_text(wk_rows *rows, const wk_target *target, const char *t
     sluice_error error;
     st_datum value;
 
+    if (target->crs && length > 0) {
+        PF_TRY(add_crs(target->crs, (wk_name){text, length}, &rows->points, err));
+        text = (const char *)rows->points.data;
+        length = rows->points.length;
+    }
     if (length > WK_VALUE_MAX)
         return too_long(target, length, fault);
     if (slot.spec->type == ST_STRING && !allow_nul && length > 0 && memchr(text, 0, length) != NULL) {
@@ -527,8 +566,7 @@ static sluice_status add_partition(wk_rows *rows, uint32_t column, const char *v
     PF_TRY(value ? wk_rows_text(rows, &target, value, strlen(value), fault, err)
                  : wk_rows_nothing(rows, &target, true, fault, err));
     if (fault->present)
-        wk_hint(fault,
-                "the value comes from a directory named COLUMN=VALUE: rename it, or skip it with --ignore-unknown");
+        wk_hint(fault, "the value comes from a directory named COLUMN=VALUE: rename it, or give the file that column");
     return SLUICE_OK;
 }
 

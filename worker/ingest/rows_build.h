@@ -28,6 +28,7 @@ struct wk_rows {
     wk_check (*member_checks)[ST_KEY_MEMBERS_MAX]; /* per member of from and to */
     struct wk_key_group *groups;                   /* only those that can exceed the limit */
     uint32_t group_count;
+    pf_buffer points; /* the text of a cell, with the crs of its heading */
     uint64_t length, bytes;
     uint64_t row_bytes;     /* what each row takes whatever it holds */
     uint64_t default_bytes; /* of defaults and packed lists in the record at hand */

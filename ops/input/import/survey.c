@@ -418,13 +418,21 @@ static void note_point_text(imp_job *job, const char *type, const char *name, co
         heading->array ? imp_format(job, "[p IN n.%s | point(p)]", name) : imp_format(job, "point(n.%s)", name);
 
     op_warn(job->call, OP_WARN_KEPT_AS_TEXT,
-            "%s.%s keeps its points as text%s; to store points instead, run `sluice init NEW --open` and "
-            "`sluice load NEW :%s=FILE`",
-            type, name,
-            heading->options.length
-                ? ", without the crs of the header"
-                : imp_format(job, ", which `SET n.%s_point = %s` converts in an open graph", name, points),
-            type);
+            "%s.%s keeps its points as text, which `SET n.%s_point = %s` converts in an open graph; to store points "
+            "instead, run `sluice init NEW --open` and `sluice load NEW :%s=FILE`",
+            type, name, name, points, type);
+}
+
+/* The loader writes the crs of the heading into each text that needs it. */
+static const char *choose_point_suffix(imp_job *job, const imp_field *field, const wk_heading *heading)
+{
+    const char *type = ":string";
+
+    if (heading->array)
+        type = has_braced_values(field) ? ":string[]" : ":list<string>";
+    if (heading->options.length > 0)
+        return imp_format(job, "%s{%.*s}", type, (int)heading->options.length, heading->options.text);
+    return heading->array && has_braced_values(field) ? type : "";
 }
 
 /* The column's heading, with the type that --type states for it. That overrides the type of a typed file too. */
@@ -481,8 +489,8 @@ static void take_declaration(imp_job *job, imp_group *group, uint32_t column)
         field->suffix = wk_heading_type(&heading, &stored) && !heading.malformed
                             ? heading.word.text - 1
                             : imp_format(job, ":%s[]", st_type_name(st_type_item(type)));
-    if (heading.array && imp_has_word(&heading, "point") && has_braced_values(field))
-        field->suffix = ":string[]";
+    if (imp_has_word(&heading, "point"))
+        field->suffix = choose_point_suffix(job, field, &heading);
 }
 
 /* Does a column without values set a property of the graph to null? */
