@@ -174,6 +174,54 @@ static sluice_status may_respell(bind_state *binder, const bind_field *field, bo
     return SLUICE_OK;
 }
 
+/* The numbers that an earlier input of this load gives to the same property, unless their type is stated; NULL. */
+static const bind_field *find_earlier_numbers(const bind_input *earlier, const bind_input *input, const char *name)
+{
+    if (!earlier->source || earlier->edge != input->edge ||
+        !st_scopes_shared(&earlier->source->scope, &input->source->scope))
+        return NULL;
+    for (const bind_field *field = earlier->fields.items; field < earlier->fields.items + earlier->fields.count;
+         field++) {
+        const bool is_stated = field->parts.typed && !field->is_respelled;
+        if (field->role == BIND_PROPERTY && field->name && strcmp(field->name, name) == 0 && !is_stated &&
+            field->values.units && st_type_is_number(field->type))
+            return field;
+    }
+    return NULL;
+}
+
+/* Compares the column's unit with that of the stored numbers, or else with that of the first input that has any. */
+static void doubt_unit(const bind_state *binder, const bind_field *field, st_type stored, const imp_spelling *found)
+{
+    const bind_input *input = binder->input;
+    const bind_field *first = NULL;
+    st_guess guess;
+
+    if (stored != WK_UNTYPED) {
+        if (!st_type_is_number(stored))
+            return;
+        guess = find_guess_of_kind(input, field->name, stored);
+    } else {
+        if (!field->values.units)
+            return;
+        for (const bind_input *earlier = binder->inputs; earlier < input && !first; earlier++)
+            first = find_earlier_numbers(earlier, input, field->name);
+        if (!first)
+            return;
+        guess = imp_make_guess(first->type, &first->values);
+    }
+    warn(binder, imp_doubt_unit(binder->job, input->table, input->name, field->name, &field->values, found, guess));
+}
+
+/* Does the field have the numbers of a user's JSON file, without a stated type? */
+static bool has_foreign_numbers(const bind_state *binder, const bind_field *field)
+{
+    const bind_input *input = binder->input;
+
+    return input->table->json && !input->from_scan && !input->as_stored && !field->parts.typed &&
+           field->values.kinds & 1u << WK_CELL_NUMBER && binder->mode != CO_LOAD_DELETE;
+}
+
 sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_error *err)
 {
     const bind_input *input = binder->input;
@@ -182,6 +230,8 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
     const st_type stored = field->type != WK_UNTYPED ? field->type : field->usual_type;
     bool may;
 
+    if (has_foreign_numbers(binder, field))
+        doubt_unit(binder, field, field->stored_type, &(imp_spelling){0});
     PF_TRY(may_respell(binder, field, &may, err));
     if (!may || field->parts.typed || stored == ST_STRING || binder->mode == CO_LOAD_DELETE || field->is_key ||
         (field->unread && !given.is_found))
@@ -197,9 +247,8 @@ sluice_status bind_find_spelling(bind_state *binder, uint32_t column, sluice_err
             *text = imp_ask_of_spelling(binder->job, input->name, field->name, &field->values, &found, &hint);
         return imp_fail(input->table, field->values.untyped.line, SLUICE_INPUT_SYNTAX, hint, err, "%s", text);
     }
-    if (!given.is_found && stored != WK_UNTYPED && st_type_is_number(stored))
-        warn(binder, imp_doubt_unit(binder->job, input->table, input->name, field->name, &field->values, &found,
-                                    find_guess_of_kind(input, field->name, stored)));
+    if (!given.is_found)
+        doubt_unit(binder, field, stored, &found);
     if (!imp_spelling_converts(&found, stored) &&
         (stored != WK_UNTYPED ||
          (!imp_spelling_converts(&found, ST_DATE) && !imp_spelling_converts(&found, ST_FLOAT64))))

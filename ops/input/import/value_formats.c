@@ -551,8 +551,7 @@ imp_finding_note imp_doubt_unit(imp_job *job, const imp_table *table, const char
     const char *kind = imp_format(job, "float64%s", own[0] ? found->options : "");
     return (imp_finding_note){
         OP_WARN_VALUE_UNFIT,
-        imp_format(job,
-                   "%s: column %s has %s%s, but the graph remembers %s%s for it; if the numbers mean the same, add %s",
+        imp_format(job, "%s: column %s has %s%s, but its earlier values had %s%s; if the numbers mean the same, add %s",
                    table->given.path, column, own[0] ? "the unit " : "no unit", own, earlier[0] ? "the unit " : "none",
                    earlier, imp_type_flag(job, type, column, kind))};
 }

@@ -191,6 +191,8 @@ static void add_nature(imp_job *job, imp_values *values, const imp_table *table,
         return;
     if (cell->kind <= WK_CELL_STRING)
         add_spellings(job, values, table, cell, &nature);
+    else if (cell->kind == WK_CELL_NUMBER)
+        (void)note_unit(values, cell, true);
     if (nature.natural & ~BIT(ST_STRING)) {
         values->typed++;
         return;
@@ -252,6 +254,8 @@ void imp_values_add(imp_job *job, imp_values *values, const imp_table *table, co
         values->outlier = cell->text[0] == '[' ? memmem(cell->text, cell->length, "null", 4) != NULL
                                                : cell->length > 18 && st_parse_i64(cell->text, cell->length,
                                                                                    &(int64_t){0}) != ST_PARSE_OK;
+    if (cell->kind == WK_CELL_STORED)
+        (void)note_unit(values, cell, true);
     if (cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_OBJECT)
         return;
     const uint32_t word =

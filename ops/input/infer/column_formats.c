@@ -172,9 +172,13 @@ static sluice_status settle_property(imp_inference *in, const imp_group *group, 
     }
     found->is_doubtful |=
         imp_may_be_lists(found, &property->values, property->name) && (!stored || stored->type == ST_STRING);
-    if (!is_untyped && !is_recalled && st_type_is_number(stored->type))
+    /* The loader enforces a remembered unit, but only CSV can have one. */
+    const bool is_csv = table->format == WK_FORMAT_CSV;
+    const imp_spelling *applied = is_csv ? found : &(imp_spelling){0};
+    if (!is_untyped && !(is_recalled && is_csv) && st_type_is_number(stored->type))
         PF_TRY(add_doubt(
-            in, imp_doubt_unit(job, table, type->name, property->name, &property->values, found, stored->guess), err));
+            in, imp_doubt_unit(job, table, type->name, property->name, &property->values, applied, stored->guess),
+            err));
     if (!is_untyped && stored->guess & ST_GUESS_UNITS && !property->values.units) /* the sample shows no unit yet */
         PF_TRY(imp_need_all_rows(job, err));
     /* Later rows may tell the formats apart, or have integers without the unit. */
