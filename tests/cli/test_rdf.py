@@ -437,7 +437,8 @@ class Rdf(ProgramTest):
         text = triples("e:a e:p e:b", "e:a e:p e:b e:g", 'e:a e:v "x" _:g')
         self.assertIn("--format nquads", self.refused(4, "import", "G", self.write("q.txt", text)).err)
         self.assertRegex(
-            self.done("import", "G", self.write("q.nq", text)).err, r"warning: q.nq:2: .*graph.*\(2 in all"
+            self.done("import", "G", self.write("q.nq", text), "--allow", "part-skipped").err,
+            r"warning: q.nq:2: .*graph.*\(2 in all"
         )
         self.assertEqual((self.nodes(), self.edges()), ({"a": {"v": "x"}, "b": {}}, ["a p b"]))
 

@@ -50,7 +50,7 @@ static void check_lines(const uint8_t *data, size_t size, bool quads)
             fuzz_demand(memcmp(line, given, length) == 0 && (!triple.problem || triple.problem_at <= length));
             continue;
         }
-        fuzz_demand(!triple.problem && (quads || !triple.has_graph));
+        fuzz_demand(!triple.problem && (quads || triple.graph.length == 0));
         check_term(triple.subject, line, end, true);
         check_term(triple.predicate, line, end, true);
         check_term(triple.object, line, end, !triple.is_literal);

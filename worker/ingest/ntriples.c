@@ -275,9 +275,8 @@ static bool take_end(parser *p, bool quads, wk_triple *triple)
         if (!quads)
             return fail(p, "expected a full stop after the object",
                         "if this is N-Quads, --format nquads joins its graphs into one");
-        if (!take_resource(p, &(wk_name){0}, NULL))
+        if (!take_resource(p, &triple->graph, NULL))
             return false;
-        triple->has_graph = true;
         skip_blanks(p);
     }
     if (*p->at != '.')
@@ -314,14 +313,15 @@ static void normalize(char *line, bool has_escapes, wk_triple *triple)
     resolve_escapes(line, &triple->predicate);
     resolve_escapes(line, &triple->object);
     resolve_escapes(line, &triple->datatype);
+    resolve_escapes(line, &triple->graph);
 }
 
 char *wk_triple_parse(char *line, bool quads, wk_triple *ret_triple)
 {
     parser p = {.at = line + pf_utf8_mark_length(line, 3)};
 
-    ret_triple->subject = ret_triple->language = ret_triple->datatype = (wk_name){0};
-    ret_triple->is_literal = ret_triple->has_graph = false;
+    ret_triple->subject = ret_triple->language = ret_triple->datatype = ret_triple->graph = (wk_name){0};
+    ret_triple->is_literal = false;
     ret_triple->problem = NULL;
     skip_blanks(&p);
     if (!is_line_end(*p.at) && *p.at != '#') {

@@ -17,7 +17,8 @@ typedef struct wk_triple {
     wk_name subject; /* NULL: the line is blank, a comment or malformed */
     wk_name predicate, object;
     wk_name language, datatype; /* of a literal, or empty. The language is in lower case */
-    bool is_literal, has_graph;
+    wk_name graph;              /* of a quad, or empty */
+    bool is_literal;
     const char *problem, *hint; /* constants; NULL unless the line is malformed, which is then left unchanged */
     size_t problem_at;          /* bytes before it in the line */
 } wk_triple;

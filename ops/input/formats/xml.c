@@ -37,6 +37,7 @@ typedef enum tag {
     KEY,
     DEFAULT,
     DESC,
+    DESCRIPTION, /* the <desc> of a node or edge */
     ROOT,
     GEXF, /* from here to PARENT: only in GEXF */
     GEXF_GRAPH,
@@ -51,6 +52,7 @@ typedef enum tag {
     PARENT,
     CAPTION,
     MARKUP,
+    PORT,
     SKIPPED,
     DOCUMENT
 } tag;
@@ -70,7 +72,7 @@ typedef struct frame { /* an open XML element; all but the first two are for nod
     const char *direction; /* of the edges in it: directed, undirected or mutual */
     imp_element element;
     pf_buffer id, label;
-    bool weighted;
+    bool weighted, is_described;
     pf_buffer reverse;                  /* of a mutual edge: the start of its record, with the endpoints swapped */
     uint8_t given[IMP_COLUMNS_MAX / 8]; /* a bit per key.column */
 } frame;
@@ -281,12 +283,12 @@ static sluice_status put_value(reader *r, frame *f, const key *k, const char *te
     return SLUICE_OK;
 }
 
-/* Starts a property that GEXF itself defines. It yields its name to a declared attribute. */
+/* Starts a property that the format itself defines. It yields its name to a declared attribute. */
 static sluice_status name_builtin(reader *r, frame *f, const char *name, const char *type)
 {
     char other[NAME_BYTES];
 
-    (void)snprintf(other, sizeof other, "gexf_%.64s", name);
+    (void)snprintf(other, sizeof other, "%s_%.64s", r->gexf ? "gexf" : "graphml", name);
     for (const key *k = r->keys; k < r->keys + r->key_count; k++)
         name = k->domains >> f->tag & 1 && is(k->name, name) ? other : name;
     return imp_element_name(r->sink, &f->element, imp_text_of(name), type);
@@ -449,6 +451,7 @@ static sluice_status begin_record(reader *r, frame *f, const char **attributes)
     wk_name id = {"", 0}, target = {0};
 
     memset(f->given, 0, sizeof f->given);
+    f->is_described = false;
     PF_TRY(take_id(r, f, attributes, f->tag == NODE ? "id" : "source", &id));
     PF_TRY(f->tag == NODE ? keep(&f->id, id.text, r->err) : take_id(r, f, attributes, "target", &target));
     f->reverse.length = 0;
@@ -472,6 +475,21 @@ static sluice_status put_dynamic_values(reader *r, frame *f)
             PF_TRY(imp_element_name(r->sink, &f->element, imp_text_of(k->name), NULL));
             PF_TRY(put_periods(r, f, &k->periods));
         }
+    return SLUICE_OK;
+}
+
+/* GraphML allows one for each element. An export has none, and its schema no place for one. */
+static sluice_status put_description(reader *r, frame *f, const char *text)
+{
+    if (!imp_trim(text, strlen(text)).length)
+        return SLUICE_OK;
+    if (f->is_described || r->table->schema) {
+        imp_sink_note(r->sink, OP_WARN_PART_SKIPPED, f->element.line, "skipped a <desc> that has no property");
+        return SLUICE_OK;
+    }
+    f->is_described = true;
+    PF_TRY(name_builtin(r, f, "desc", "string"));
+    st_json_text(&f->element.json, text);
     return SLUICE_OK;
 }
 
@@ -509,13 +527,12 @@ static tag tag_of(const reader *r, const char *name, tag parent)
     static const struct rule {
         const char *names;
         tag parent, tag;
-    } graphml[] = {{"data", NODE, DATA},     {"data", EDGE, DATA},
-                   {"node", GRAPH, NODE},    {"edge", GRAPH, EDGE},
-                   {"graph", ROOT, GRAPH},   {"graph", NODE, GRAPH},
-                   {"graph", EDGE, GRAPH},   {"key", ROOT, KEY},
-                   {"key", GRAPH, KEY},      {"default", KEY, DEFAULT},
-                   {"desc", ROOT, DESC},     {"graphml", DOCUMENT, ROOT},
-                   {"gexf", DOCUMENT, GEXF}, {0}},
+    } graphml[] = {{"data", NODE, DATA},      {"data", EDGE, DATA},        {"node", GRAPH, NODE},
+                   {"edge", GRAPH, EDGE},     {"graph", ROOT, GRAPH},      {"graph", NODE, GRAPH},
+                   {"graph", EDGE, GRAPH},    {"key", ROOT, KEY},          {"key", GRAPH, KEY},
+                   {"default", KEY, DEFAULT}, {"desc", ROOT, DESC},        {"graphml", DOCUMENT, ROOT},
+                   {"gexf", DOCUMENT, GEXF},  {"desc", NODE, DESCRIPTION}, {"desc", EDGE, DESCRIPTION},
+                   {"port", NODE, PORT},      {"port", PORT, PORT},        {0}},
       gexf[] = {{"attvalue", VALUES, VALUE},
                 {"attvalues", NODE, VALUES},
                 {"attvalues", EDGE, VALUES},
@@ -624,6 +641,9 @@ static sluice_status open_element(reader *r, const char *name, const char **attr
                       "the root element is <%.64s>, not <graphml> or <gexf>", name);
     if (f->tag == SKIPPED && wk_is_one_of(name, strlen(name), "hyperedge locator"))
         return REFUSE(r, SLUICE_UNSUPPORTED_FORMAT, "replace it with nodes and edges", "<%s> is not supported", name);
+    if (parent == PORT && wk_is_one_of(name, strlen(name), "data desc"))
+        imp_sink_note(r->sink, OP_WARN_PART_SKIPPED, XML_GetCurrentLineNumber(r->parser),
+                      "skipped the values of ports");
     if (f->tag == SKIPPED && wk_is_one_of(name, strlen(name), "node edge"))
         return REFUSE(r, SLUICE_INPUT_SYNTAX,
                       r->gexf ? "<node> belongs in <nodes>, and <edge> in <edges>"
@@ -651,10 +671,12 @@ static sluice_status close_element(reader *r)
     }
     if (f->tag == CAPTION && !imp_trim((const char *)r->text.data, r->text.length).length)
         r->text.length = 0;
-    if (f->tag != DATA && f->tag != DEFAULT && f->tag != DESC)
+    if (f->tag != DATA && f->tag != DEFAULT && f->tag != DESC && f->tag != DESCRIPTION)
         return SLUICE_OK;
     PF_TRY(pf_buffer_append(&r->text, "", 1, r->err));
     const char *text = (const char *)r->text.data;
+    if (f->tag == DESCRIPTION)
+        return put_description(r, f - 1, text);
     if (f->tag == DESC) {
         if (r->sink->elements || r->table->schema || strncmp(text, OP_GRAPHML_SCHEMA, mark) != 0)
             return SLUICE_OK;
@@ -728,8 +750,8 @@ static void on_text(void *context, const char *text, int length)
     reader *r = context;
     tag in = r->frames[r->depth].tag;
 
-    if (r->status != SLUICE_OK ||
-        !(in == DESC || in == CAPTION || ((in == DATA || in == DEFAULT || in == MARKUP) && !r->key->graphics)))
+    if (r->status != SLUICE_OK || !(in == DESC || in == DESCRIPTION || in == CAPTION ||
+                                    ((in == DATA || in == DEFAULT || in == MARKUP) && !r->key->graphics)))
         return;
     set_status(r, r->text.length > IMP_ELEMENT_MAX
                       ? REFUSE(r, SLUICE_RESOURCE_LIMIT, NULL, "a value is longer than %u MiB", IMP_ELEMENT_MAX >> 20)

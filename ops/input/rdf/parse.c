@@ -23,6 +23,7 @@
 typedef struct range_summary {
     uint64_t table, lines;
     rdf_finding malformed, named_graphs;
+    rdf_graphs graphs;
 } range_summary;
 
 typedef struct file_count {
@@ -220,12 +221,29 @@ static inline bool states_class(const wk_triple *triple)
            rdf_same_bytes(datum_of(triple->predicate), (st_datum){RDF_TYPE, strlen(RDF_TYPE)});
 }
 
+static void add_graphs(rdf_graphs *graphs, rdf_graphs more)
+{
+    if (graphs->hash == 0)
+        graphs->hash = more.hash;
+    graphs->are_several |= more.are_several || (more.hash != 0 && more.hash != graphs->hash);
+}
+
+static void note_graph(range_summary *summary, wk_name name)
+{
+    rdf_graphs own = {.hash = 2}; /* the default graph; the hash of a name is odd */
+
+    if (name.length > 0) {
+        own.hash = pf_xxh64_of(name.text, name.length) | 1;
+        add_finding(&summary->named_graphs, 1, summary->lines);
+    }
+    add_graphs(&summary->graphs, own);
+}
+
 static sluice_status put_triple(parser *p, const wk_triple *triple, sluice_error *err)
 {
     uint64_t term;
 
-    if (triple->has_graph)
-        add_finding(&p->summary.named_graphs, 1, p->summary.lines);
+    note_graph(&p->summary, triple->graph);
     PF_TRY(put_subject(p, triple->subject, err));
     if (triple->is_literal)
         return put_literal(p, triple, err);
@@ -502,6 +520,7 @@ static sluice_status collect_range(rdf_import *import, uint32_t task, co_result 
     import->runs[task + 1].base = base + summary.lines;
     add_finding(&import->malformed, summary.malformed.count, base + summary.malformed.first);
     add_finding(&import->named_graphs, summary.named_graphs.count, base + summary.named_graphs.first);
+    add_graphs(&import->graphs, summary.graphs);
     for (size_t at = 0; at < files.length; at += sizeof(file_count)) {
         file_count count;
         memcpy(&count, files.data + at, sizeof count);

@@ -464,8 +464,12 @@ void rdf_report(imp_job *job)
     report_terms(import, has_lists, false, "lists, in the nodes that have several values");
     warn_of(import, OP_WARN_KEPT_AS_TEXT, import->malformed,
             "a literal stays text, since it is invalid for its datatype or would have to be rounded");
-    warn_of(import, OP_WARN_FILE_CONVERTED, import->named_graphs,
-            "the name of a triple's graph is dropped, since all graphs are joined into one");
+    if (import->graphs.are_several)
+        warn_of(import, OP_WARN_PART_SKIPPED, import->named_graphs,
+                "the triples lie in several graphs, which are joined into one without their names");
+    else
+        warn_of(import, OP_WARN_METADATA_SKIPPED, import->named_graphs,
+                "the name of the graph that has all the triples is not stored");
     warn_of_losses(import);
     if (import->has_cut_blank_node)
         op_warn(

@@ -146,6 +146,11 @@ typedef struct rdf_finding { /* for a note */
     uint64_t count, first;   /* the latter is a line or a position */
 } rdf_finding;
 
+typedef struct rdf_graphs { /* in which the triples lie. The default graph counts as one */
+    uint64_t hash;          /* of the first one's name; 0: there is no triple yet */
+    bool are_several;
+} rdf_graphs;
+
 typedef enum rdf_temporary { RDF_RUNS, RDF_ROWS, RDF_TEMPORARIES } rdf_temporary;
 
 typedef struct rdf_shared { /* among the processes */
@@ -178,6 +183,7 @@ typedef struct rdf_import {
     pf_number_map label_positions;
     bool has_cut_blank_node; /* the triples of one seem to lie in several parts */
     rdf_finding malformed, named_graphs;
+    rdf_graphs graphs;
     struct rdf_losses { /* of stored nodes, in an upsert */
         uint64_t values;
         uint64_t first;   /* the position of the first such node */
