@@ -24,6 +24,7 @@
 #include "ops/output/cypher.h"
 
 #include "ops/output/cypher_script.h"
+#include "ops/warning.h"
 #include "platform/check.h"
 #include "query/graph/graph_memory.h"
 #include "query/graph/graph_select.h"
@@ -514,6 +515,12 @@ static sluice_status put_script(script_writer *writer)
     return write_statement(writer);
 }
 
+/* Would the restored graph have another value? Integers that become floats, as only in Neo4j, still equal the old ones. */
+static bool changes_values(op_loss loss)
+{
+    return loss <= OP_LOSS_PROPERTY_NAME && loss != OP_LOSS_MIXED_NUMBERS;
+}
+
 static void warn_of_losses(const script_writer *writer)
 {
 #define OP_LOSS_TEXT(identifier, warning) warning,
@@ -522,10 +529,15 @@ static void warn_of_losses(const script_writer *writer)
     for (int loss = 0; loss < OP_LOSS_COUNT; loss++) {
         const uint64_t count = writer->script.losses[loss].count;
         const char *first = (const char *)writer->script.losses[loss].first.data;
-        if (count == 1)
-            op_note(writer->call, "warning: %s: %s", warnings[loss], first);
-        else if (count > 1)
-            op_note(writer->call, "warning: %s: %s and %" PRIu64 " more", warnings[loss], first, count - 1);
+        char others[48] = "";
+        if (count == 0)
+            continue;
+        if (count > 1)
+            (void)snprintf(others, sizeof others, " and %" PRIu64 " more", count - 1);
+        if (changes_values((op_loss)loss))
+            op_warn(writer->call, OP_WARN_VALUE_UNFIT, "warning: %s: %s%s", warnings[loss], first, others);
+        else
+            op_note(writer->call, "warning: %s: %s%s", warnings[loss], first, others);
     }
 }
 
@@ -574,5 +586,6 @@ sluice_status op_write_cypher(op_call *call, uint64_t total, uint64_t memory, pf
     if (status == SLUICE_OK)
         warn_of_losses(&writer);
     free_writer(&writer);
-    return status;
+    PF_TRY(status);
+    return op_warnings_check(call, err);
 }

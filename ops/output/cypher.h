@@ -12,7 +12,8 @@
 #define OP_CYPHER_END    "// End of the Sluice export."
 
 /* Writes call->snapshot, of `total` rows, and reads it like a statement with the limit `memory`. It warns once of each kind
- * of value or rule that the script cannot restore exactly. */
+ * of value or rule that the script cannot restore exactly. A changed value is a doubt (ops/warning.h), so it may fail after it has
+ * written the whole script. */
 sluice_status op_write_cypher(op_call *call, uint64_t total, uint64_t memory, pf_output *out, sluice_error *err);
 
 #endif

@@ -13,7 +13,7 @@
 #include "query/value/convert.h"
 #include "store/schema/schema.h"
 
-/* X(identifier, warning) */
+/* X(identifier, warning). Those up to PROPERTY_NAME are about values. */
 /* clang-format off */
 #define OP_LOSSES(X) \
     X(BYTES, "openCypher has no literal for bytes, so they are written as lists of integers from -128 to 127 (if one then equals another value under a unique constraint, the script stops at that constraint)") \

@@ -14,6 +14,7 @@ from support.ports import free_port
 from support.program import TIMEOUT, ProgramTest, main, seed_of_run
 
 ROOT = os.environ["SLUICE_SOURCE_DIR"]
+ALLOW = ("--allow", "value-unfit")
 LABELS = ["Person", "Staff", "a b", "tick`s", "`", "x`) DETACH DELETE n //", "\\u0060) DETACH DELETE n //", "end\\",
           "back\\`tick", "mid\\dle", "it's", 'say "x";', ":exit", "/* open", "NOT", "é😀", "_id", "$(1)"]
 NAMES = [*LABELS, "line\n:exit\n;", "cr\r\nlf", "cr\r", "\\\\u0041", "\\U0001F600", "tab\t", "null", "from", "_extra",
@@ -147,7 +148,7 @@ class IntoSluice(ProgramTest):
         exported = self.done("export", "G", "out", "--format", "cypher", *words)
         self.assertEqual(os.listdir(self.path("out")), ["graph.cypher"])
         self.restore("out/graph.cypher")
-        return [line for line in exported.err.splitlines() if "warning: " in line]
+        return [line.removesuffix(" [value-unfit]") for line in exported.err.splitlines() if "warning: " in line]
 
     def assert_warnings(self, warnings: list[str], *patterns: str) -> None:
         self.assertEqual(len(warnings), len(patterns), warnings)
@@ -230,7 +231,8 @@ class IntoSluice(ProgramTest):
         self.done("query", "G", "MATCH (c:City {land: 'b'}) CREATE (:Pet:Cat {name: 'Rex'})-[:LIVES_IN]->(c), "
                                 "(:Pet {name: 'Rex'})")
         self.assert_warnings(
-            self.move(), "bytes.*unique constraint.*: City.raw$", "maps.*: City.any$", "lists of lists.*: City.any$",
+            self.move(*ALLOW), "bytes.*unique constraint.*: City.raw$", "maps.*: City.any$",
+            "lists of lists.*: City.any$",
             "numbers.*: City.big and 1 more$", "require.*: City.land and 3 more$", "declared types",
             "checks.*: City.code$", "defaults.*: City.code$", "cardinalities.*: LIVES_IN$", "no label selects.*: Dog",
             "dot.*: near$", "analyzer.*: words$")
@@ -261,7 +263,7 @@ class IntoSluice(ProgramTest):
                      "FULLTEXT INDEX b FOR (n:A) ON EACH [n.t] OPTIONS {indexConfig: {`fulltext.analyzer`: 'simple'}}"):
             self.done("query", "G", "CREATE " + rule)
         self.assert_warnings(
-            self.move(), "nulls.*: A.holes$", "several kinds.*: A.mixed and 1 more$",
+            self.move(*ALLOW), "nulls.*: A.holes$", "several kinds.*: A.mixed and 1 more$",
             "integers and floats.*: A.numbers$", "empty property name", "backslash.*: escape$", "renamed.* and 2 more$",
             "two indexes.*: b$", "8 KB.*: too_long$", "dimensions.*: wide$")
         ((properties,),) = self.ask("MATCH (n) RETURN properties(n)")
@@ -277,7 +279,7 @@ class IntoSluice(ProgramTest):
         self.done("query", "G",
                   "WITH [zone IN ['Factory', 'Europe/Rome'] | datetime({year: 2026, timezone: zone})] AS all "
                   "CREATE (:A {one: all[0], several: all})")
-        self.assert_warnings(self.move(), "time zones.*: A.one and 1 more$")
+        self.assert_warnings(self.move(*ALLOW), "time zones.*: A.one and 1 more$")
         plain, rome = "2026-01-01T00:00:00Z", "2026-01-01T00:00:00+01:00[Europe/Rome]"
         self.assertEqual(self.ask("MATCH (n) RETURN [at IN [n.one] + n.several | toString(at)]"),
                          [[[plain, plain, rome]]])
