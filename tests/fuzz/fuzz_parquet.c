@@ -30,6 +30,11 @@ static void check_footer(const wk_source *source, const wk_parquet_footer *foote
         uint64_t pages = 0;
         fuzz_demand(group->rows >= 0 && group->rows < UINT32_MAX && group->column_bytes >= 0);
         fuzz_demand(wk_parquet_count_pages(source, group, &pages, NULL) == SLUICE_OK && pages > 0);
+        if (group->first_chunk == group->end_chunk)
+            continue;
+        const sluice_status status = wk_parquet_verify_pages(source, &footer->chunks.items[group->first_chunk],
+                                                             group->end_chunk - group->first_chunk, NULL);
+        fuzz_demand(status == SLUICE_OK || status == SLUICE_INPUT_SYNTAX);
     }
 }
 

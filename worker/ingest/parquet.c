@@ -211,6 +211,7 @@ static sluice_status add_group(wk_parquet *file, const wk_parquet_group *group, 
             .at = {.offset = offset, .body = offset}, .first_row = low, .rows = high - low};
         PF_TRY(PF_ARRAY_PUSH(&file->batches, err, batch));
     }
+    PF_TRY(PF_ARRAY_PUSH(&file->groups, err, *group));
     return PF_ARRAY_PUSH(&file->group_ends, err, first + rows);
 }
 
@@ -222,6 +223,8 @@ static sluice_status add_groups(wk_parquet *file, const wk_parquet_footer *foote
         file->input.rows += (uint64_t)footer->groups.items[i].rows;
     for (size_t i = 0; i < footer->groups.count; first += (uint64_t)footer->groups.items[i++].rows)
         PF_TRY(add_group(file, &footer->groups.items[i], first, err));
+    for (size_t i = 0; i < footer->chunks.count; i++)
+        PF_TRY(PF_ARRAY_PUSH(&file->chunks, err, footer->chunks.items[i]));
     file->input.batches = file->batches.items;
     file->input.batch_count = (uint32_t)file->batches.count;
     return SLUICE_OK;
@@ -276,6 +279,8 @@ void wk_parquet_close(wk_parquet *file)
     PF_ARRAY_FREE(&file->partition);
     PF_ARRAY_FREE(&file->batches);
     PF_ARRAY_FREE(&file->group_ends);
+    PF_ARRAY_FREE(&file->groups);
+    PF_ARRAY_FREE(&file->chunks);
     free(file);
     wk_parquet_database_release();
 }

@@ -7,6 +7,8 @@
  *
  * The directories named COLUMN=VALUE directly above the file (Hive partitioning) are text columns, unless it has them.
  *
+ * The checksums of a row group's pages are verified by the reader that gets its first row.
+ *
  * All Parquet inputs of a thread share one database, which starts no threads. Content that cannot be read is
  * INPUT_SYNTAX.
  */
@@ -31,6 +33,7 @@ typedef struct wk_parquet_reader {
     const bool *wanted;           /* per leaf: it is used */
     uint64_t first, end;          /* the rows to read */
     struct wk_parquet_scan *scan; /* NULL at first */
+    uint64_t verified;            /* 0 at first; the row groups that begin before this row need no check */
 } wk_parquet_reader;
 
 /* An array for every leaf, with *ret_count rows, among them `row`, which only ascends. *ret_first is the number of their

@@ -4,12 +4,18 @@
  */
 #include "worker/ingest/parquet_footer.h"
 #include "store/format/varint.h"
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <zlib.h>
 
 #define DEPTH_MAX 64u
 #define TAIL      8u  /* the footer's length, and the magic */
 #define PAGE_HEAD 32u /* holds the first three fields of a page's header */
+
+#define HEADER_BYTES 256u /* of a page, at the first try; its statistics may be longer */
+#define HEADER_MAX   (16u << 20)
+#define PIECE_BYTES  (256u << 10) /* of a page, per read */
 
 enum {
     T_STOP,
@@ -146,48 +152,60 @@ static void skip(cursor *c, unsigned type, unsigned depth)
 
 /* ---- the structs of parquet.thrift ---- */
 
-static void take_column_metadata(cursor *c, wk_parquet_group *group)
+static wk_parquet_chunk take_column_metadata(cursor *c, wk_parquet_group *group)
 {
-    int64_t bytes = 0, first_page = 0;
+    int64_t bytes = 0, first_page = 0, dictionary = 0;
 
     for (uint32_t field = 0; next_field(c, &field);)
         if (field == FIELD(7, T_I64))
             bytes = take_integer(c);
         else if (field == FIELD(9, T_I64))
             first_page = take_integer(c);
+        else if (field == FIELD(11, T_I64))
+            dictionary = take_integer(c);
         else
             skip(c, field & 15, 0);
     if (bytes > group->column_bytes) {
         group->column_bytes = bytes;
         group->first_page = first_page;
     }
+    const bool has_dictionary = dictionary > 0 && dictionary < first_page; /* some writers state 0 for none */
+    return (wk_parquet_chunk){has_dictionary ? dictionary : first_page, bytes};
 }
 
-static void take_column_chunk(cursor *c, wk_parquet_group *group)
+static wk_parquet_chunk take_column_chunk(cursor *c, wk_parquet_group *group)
 {
+    wk_parquet_chunk chunk = {0};
+
     for (uint32_t field = 0; next_field(c, &field);)
         if (field == FIELD(3, T_STRUCT))
-            take_column_metadata(c, group);
+            chunk = take_column_metadata(c, group);
         else
             skip(c, field & 15, 0);
+    return chunk;
 }
 
-static wk_parquet_group take_row_group(cursor *c)
+static sluice_status take_row_group(cursor *c, wk_parquet_footer *footer, sluice_error *err)
 {
-    wk_parquet_group group = {.rows = -1};
+    wk_parquet_group group = {.rows = -1, .first_chunk = footer->chunks.count};
     unsigned type;
 
     for (uint32_t field = 0; next_field(c, &field);)
-        if (field == FIELD(1, T_LIST))
-            for (uint64_t count = take_list(c, &type); count > 0 && !c->failed; count--)
-                take_column_chunk(c, &group);
-        else if (field == FIELD(3, T_I64))
+        if (field == FIELD(1, T_LIST)) {
+            for (uint64_t count = take_list(c, &type); count > 0 && !c->failed; count--) {
+                const wk_parquet_chunk chunk = take_column_chunk(c, &group);
+                if (chunk.offset > 0 && chunk.bytes > 0)
+                    PF_TRY(PF_ARRAY_PUSH(&footer->chunks, err, chunk));
+            }
+        } else if (field == FIELD(3, T_I64)) {
             group.rows = take_integer(c);
-        else
+        } else {
             skip(c, field & 15, 0);
+        }
     if (group.rows < 0 || group.rows >= UINT32_MAX)
         fail(c);
-    return group;
+    group.end_chunk = footer->chunks.count;
+    return PF_ARRAY_PUSH(&footer->groups, err, group);
 }
 
 static wk_parquet_pair take_key_value(cursor *c)
@@ -214,10 +232,8 @@ static sluice_status take_file_metadata(cursor *c, wk_parquet_footer *footer, sl
         const uint8_t *start = c->at;
         if (field == FIELD(4, T_LIST)) {
             footer->groups.count = 0;
-            for (uint64_t count = take_list(c, &type); count > 0 && !c->failed; count--) {
-                const wk_parquet_group group = take_row_group(c);
-                PF_TRY(PF_ARRAY_PUSH(&footer->groups, err, group));
-            }
+            for (uint64_t count = take_list(c, &type); count > 0 && !c->failed; count--)
+                PF_TRY(take_row_group(c, footer, err));
         } else if (field == FIELD(5, T_LIST)) {
             footer->pairs.count = 0;
             for (uint64_t count = take_list(c, &type); count > 0 && !c->failed; count--) {
@@ -264,6 +280,7 @@ void wk_parquet_footer_free(wk_parquet_footer *footer)
     free(footer->bytes);
     PF_ARRAY_FREE(&footer->pairs);
     PF_ARRAY_FREE(&footer->groups);
+    PF_ARRAY_FREE(&footer->chunks);
 }
 
 sluice_status wk_parquet_count_pages(const wk_source *source, const wk_parquet_group *group, uint64_t *ret_pages,
@@ -284,4 +301,92 @@ sluice_status wk_parquet_count_pages(const wk_source *source, const wk_parquet_g
             break;
         }
     return SLUICE_OK;
+}
+
+/* ---- checksums ---- */
+
+typedef struct page {
+    uint64_t offset, bytes; /* of what follows its header */
+    uint32_t crc;
+    bool has_crc; /* false also if its header is malformed */
+} page;
+
+static page take_page_header(cursor *c)
+{
+    page found = {.bytes = UINT64_MAX};
+
+    for (uint32_t field = 0; next_field(c, &field);)
+        if (field == FIELD(3, T_I32)) {
+            found.bytes = (uint64_t)take_integer(c);
+        } else if (field == FIELD(4, T_I32)) {
+            found.crc = (uint32_t)take_integer(c);
+            found.has_crc = true;
+        } else {
+            skip(c, field & 15, 0);
+        }
+    return found;
+}
+
+static sluice_status read_page_header(const wk_source *source, uint64_t offset, pf_buffer *room, page *ret_page,
+                                      sluice_error *err)
+{
+    const uint64_t rest = source->size - offset;
+
+    *ret_page = (page){0};
+    for (size_t wanted = HEADER_BYTES; wanted <= HEADER_MAX; wanted *= 16) {
+        const size_t length = rest < wanted ? (size_t)rest : wanted;
+        PF_TRY(pf_buffer_reserve(room, length, err));
+        PF_TRY(wk_source_read(source, offset, room->data, length, err));
+        cursor c = {room->data, room->data + length, false};
+        const page found = take_page_header(&c);
+        if (c.failed && length < rest)
+            continue;
+        const size_t header = (size_t)(c.at - room->data);
+        if (!c.failed && found.bytes <= rest - header)
+            *ret_page = (page){offset + header, found.bytes, found.crc, found.has_crc};
+        break;
+    }
+    return SLUICE_OK;
+}
+
+static sluice_status verify_page(const wk_source *source, const page *stated, pf_buffer *room, sluice_error *err)
+{
+    uLong crc = 0;
+
+    for (uint64_t done = 0; done < stated->bytes; done += PIECE_BYTES) {
+        const size_t length = stated->bytes - done < PIECE_BYTES ? (size_t)(stated->bytes - done) : PIECE_BYTES;
+        PF_TRY(pf_buffer_reserve(room, length, err));
+        PF_TRY(wk_source_read(source, stated->offset + done, room->data, length, err));
+        crc = crc32(crc, room->data, (uInt)length);
+    }
+    if (crc == stated->crc)
+        return SLUICE_OK;
+    pf_fail(err, SLUICE_INPUT_SYNTAX, "the Parquet file is damaged: the page at byte %" PRIu64 " fails its checksum",
+            stated->offset);
+    pf_hint(err, "copy or write the file again");
+    return SLUICE_INPUT_SYNTAX;
+}
+
+sluice_status wk_parquet_verify_pages(const wk_source *source, const wk_parquet_chunk *chunks, size_t count,
+                                      sluice_error *err)
+{
+    pf_buffer room = {0};
+    sluice_status status = SLUICE_OK;
+    uint64_t verified = 0; /* chunks that overlap must not multiply the work */
+
+    for (const wk_parquet_chunk *chunk = chunks; chunk < chunks + count; chunk++) {
+        const uint64_t end = (uint64_t)chunk->offset + (uint64_t)chunk->bytes;
+        for (uint64_t at = (uint64_t)chunk->offset; at < end && at < source->size && verified < source->size;) {
+            page next;
+            PF_GOTO(status, done, read_page_header(source, at, &room, &next, err));
+            if (!next.has_crc)
+                goto done;
+            PF_GOTO(status, done, verify_page(source, &next, &room, err));
+            verified += next.offset + next.bytes - at;
+            at = next.offset + next.bytes;
+        }
+    }
+done:
+    pf_buffer_free(&room);
+    return status;
 }

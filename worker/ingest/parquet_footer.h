@@ -17,8 +17,13 @@ typedef struct wk_parquet_pair {
     wk_parquet_text key, value;
 } wk_parquet_pair;
 
+typedef struct wk_parquet_chunk { /* the pages of one column in one row group */
+    int64_t offset, bytes;
+} wk_parquet_chunk;
+
 typedef struct wk_parquet_group {
     int64_t rows;
+    size_t first_chunk, end_chunk;
     int64_t column_bytes,
         first_page; /* of its largest column: the stored size, and the offset of the first data page */
 } wk_parquet_group;
@@ -29,6 +34,7 @@ typedef struct wk_parquet_footer {
     int64_t rows;           /* as stated for the whole file; -1: not stated */
     PF_ARRAY(wk_parquet_pair) pairs;
     PF_ARRAY(wk_parquet_group) groups;
+    PF_ARRAY(wk_parquet_chunk) chunks; /* of all groups */
 } wk_parquet_footer;
 
 /* INPUT_SYNTAX if it is malformed. Free the footer also on failure. */
@@ -37,5 +43,9 @@ void wk_parquet_footer_free(wk_parquet_footer *footer);
 /* Estimates from the first one how many pages the group's largest column has; 1 if its header is malformed. */
 sluice_status wk_parquet_count_pages(const wk_source *source, const wk_parquet_group *group, uint64_t *ret_pages,
                                      sluice_error *err);
+/* Verifies the checksums of a row group's pages, which DuckDB ignores: INPUT_SYNTAX if one differs. A writer gives them to all pages
+ * or to none, so it stops at the first without one. A malformed header of a page is left to DuckDB. */
+sluice_status wk_parquet_verify_pages(const wk_source *source, const wk_parquet_chunk *chunks, size_t count,
+                                      sluice_error *err);
 
 #endif

@@ -9,6 +9,7 @@
 #include "platform/files/user_file.h"
 #include "store/arrow/c_stream.h"
 #include "worker/ingest/parquet.h"
+#include "worker/ingest/parquet_footer.h"
 #include "worker/ingest/parquet_schema.h"
 
 #define WK_PARQUET_SMALL (UINT64_C(1) << 20) /* bytes of a file */
@@ -46,6 +47,8 @@ struct wk_parquet {
     PF_ARRAY(wk_parquet_directory) partition; /* outermost first */
     PF_ARRAY(st_arrow_batch_place) batches;
     PF_ARRAY(uint64_t) group_ends; /* in rows */
+    PF_ARRAY(wk_parquet_group) groups;
+    PF_ARRAY(wk_parquet_chunk) chunks;
 };
 
 /* The thread's database is open while it has users. A failure counts as a use, too. */

@@ -123,21 +123,29 @@ static void add_small_files(const wk_parquet_reader *reader, scan *s)
     }
 }
 
-/* Not with INT96, whose check would read all of that before the first row. */
-static void add_rest_of_group(const wk_parquet *file, scan *s)
+/* The first row group that ends at this row or after it. */
+static size_t find_group(const wk_parquet *file, uint64_t end)
 {
     size_t low = 0, high = file->group_ends.count - 1;
 
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
-        if (file->group_ends.items[middle] < s->end)
+        if (file->group_ends.items[middle] < end)
             low = middle + 1;
         else
             high = middle;
     }
-    s->last_group = low > 0 ? file->group_ends.items[low - 1] : 0;
+    return low;
+}
+
+/* Not with INT96, whose check would read all of that before the first row. */
+static void add_rest_of_group(const wk_parquet *file, scan *s)
+{
+    const size_t group = find_group(file, s->end);
+
+    s->last_group = group > 0 ? file->group_ends.items[group - 1] : 0;
     if (!(wk_parquet_traits(file->layout) & WK_PARQUET_INT96))
-        s->end = file->group_ends.items[low];
+        s->end = file->group_ends.items[group];
 }
 
 static sluice_status start_scan(wk_parquet_reader *reader, bool ahead, sluice_error *err)
@@ -223,6 +231,25 @@ static sluice_status reach(wk_parquet_reader *reader, bool ahead, uint64_t row, 
     return advance(reader->scan, row, err);
 }
 
+/* Verifies each row group that begins among the reader's rows, and before `end`. */
+static sluice_status verify_groups(wk_parquet_reader *reader, uint64_t end, sluice_error *err)
+{
+    const wk_parquet *file = reader->files[0];
+
+    if (reader->verified < reader->first)
+        reader->verified = reader->first;
+    while (reader->verified < end && reader->verified < reader->end) {
+        const size_t number = find_group(file, reader->verified + 1);
+        const wk_parquet_group *group = &file->groups.items[number];
+        const uint64_t group_end = file->group_ends.items[number];
+        if (group_end - (uint64_t)group->rows == reader->verified && group->end_chunk > group->first_chunk)
+            PF_TRY(wk_parquet_verify_pages(file->source, &file->chunks.items[group->first_chunk],
+                                           group->end_chunk - group->first_chunk, err));
+        reader->verified = group_end;
+    }
+    return SLUICE_OK;
+}
+
 sluice_status wk_parquet_read(wk_parquet_reader *reader, uint64_t row, const st_arrow_array **ret_arrays,
                               uint64_t *ret_first, uint64_t *ret_count, sluice_error *err)
 {
@@ -230,6 +257,8 @@ sluice_status wk_parquet_read(wk_parquet_reader *reader, uint64_t row, const st_
 
     PF_ASSERT(reader->first <= row && row < reader->end && reader->end <= reader->files[0]->input.rows);
     pf_error_clear(&error);
+    *ret_first = row;
+    PF_TRY(verify_groups(reader, row + 1, err));
     sluice_status status = reach(reader, true, row, &error);
     if (status != SLUICE_OK && reader->scan && !reader->scan->exact) {
         close_scan(&reader->scan);
@@ -241,7 +270,10 @@ sluice_status wk_parquet_read(wk_parquet_reader *reader, uint64_t row, const st_
         PF_ALWAYS(reader->scan);
         *ret_arrays = reader->scan->arrays;
         *ret_count = reader->scan->count;
-        return SLUICE_OK;
+        status = verify_groups(reader, *ret_first + *ret_count, err); /* the arrays may span several groups */
+        if (status != SLUICE_OK)
+            *ret_first = reader->verified;
+        return status;
     }
     close_scan(&reader->scan);
     if (err)
