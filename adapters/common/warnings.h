@@ -24,6 +24,7 @@ typedef enum ad_warning_kind {
     AD_WARN_RULE_DROPPED,
     AD_WARN_NOTHING_UNDONE,
     AD_WARN_ROWS_KEPT,
+    AD_WARN_READING_CHANGED,
     AD_WARNING_KINDS
 } ad_warning_kind;
 

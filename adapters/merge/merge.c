@@ -175,12 +175,16 @@ static sluice_status declare_follow_up(mrg_job *job, co_write *write, sluice_err
 }
 
 /* Of several merge bases, any serves: a note that it lacks or has otherwise stays as the target has it. */
-static sluice_status merge_notes(const mrg_job *job, co_write *write, sluice_error *err)
+static sluice_status merge_notes(mrg_job *job, co_write *write, bool is_undo, sluice_error *err)
 {
     const st_view *source = st_snapshot_view(job->source.snapshot);
     PF_ALWAYS(job->base_count > 0);
-    return st_notes_merge(st_snapshot_view(job->bases[0].snapshot), st_snapshot_view(write->base), source,
-                          job->takes_schema ? source->schema : mrg_schema(job), &write->delta, err);
+    const st_schema *schema = job->takes_schema ? source->schema : mrg_schema(job);
+    PF_TRY(st_notes_merge(st_snapshot_view(job->bases[0].snapshot), st_snapshot_view(write->base), source, schema,
+                          &write->delta, err));
+    if (is_undo) /* what a later import has decided stays */
+        return SLUICE_OK;
+    return mrg_merge_readings(job, schema, err);
 }
 
 /* `target` is NULL for an undo. */
@@ -201,7 +205,7 @@ static sluice_status plan_rows(mrg_job *job, co_write *write, const st_history *
     PF_TRY(mrg_warn_of_names(job, err));
     if (target)
         PF_TRY(mrg_warn_of_decimals(job, err));
-    PF_TRY(merge_notes(job, write, err));
+    PF_TRY(merge_notes(job, write, !target, err));
     PF_TRY(declare_follow_up(job, write, err));
     PF_TRY(mrg_put_rows(job, err));
     return mrg_put_reads(job, err);

@@ -19,6 +19,7 @@ static const struct {
     [AD_WARN_RULE_DROPPED] = {OP_WARN_RULE_DROPPED, "warning: "},
     [AD_WARN_NOTHING_UNDONE] = {OP_WARN_NOTHING_UNDONE, "warning: "},
     [AD_WARN_ROWS_KEPT] = {OP_WARN_ROWS_KEPT, "warning: "},
+    [AD_WARN_READING_CHANGED] = {OP_WARN_READING_CHANGED, "warning: "},
 };
 static_assert(sizeof kinds / sizeof *kinds == AD_WARNING_KINDS, "each kind has a code");
 

@@ -450,7 +450,8 @@ class Record(Nights):
             )
         graph.forget_imports("City", branch="b")
         self.assertEqual(self.remembered(), before)
-        self.assertEqual([graph.merge(branch).outcome for branch in "ab"], ["fast-forward", "merged"])
+        outcomes = [graph.merge(branch, allow="reading-changed").outcome for branch in "ab"]  # they differ in --null
+        self.assertEqual(outcomes, ["fast-forward", "merged"])
         merged = self.remembered()
         self.assertEqual(set(merged), {"Person", "Person.city", "Cat", "Cat.owner", "Dog", "Dog.owner"})
         self.assertIn("--null a", merged["Person"])

@@ -28,6 +28,9 @@ sluice_status mrg_warn_of_decimals(mrg_job *job, sluice_error *err);
 /* merge_names.c: adds to result->remaining. */
 sluice_status mrg_warn_of_names(mrg_job *job, sluice_error *err);
 
+/* merge_readings.c: call it after st_notes_merge, with the same schema. It adds to the delta, and to result->remaining. */
+sluice_status mrg_merge_readings(mrg_job *job, const st_schema *schema, sluice_error *err);
+
 /* merge_remaining.c: lists its conflicts, once the rows are merged. */
 sluice_status mrg_check_remaining(mrg_job *job, sluice_error *err);
 
