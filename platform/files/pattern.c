@@ -3,6 +3,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <wctype.h>
 
 static bool ends(const char *at)
@@ -92,4 +93,37 @@ const char *pf_pattern_rest(const char *pattern)
 bool pf_pattern_recurses(const char *pattern)
 {
     return strncmp(pattern, "**/", 3) == 0;
+}
+
+/* ---- hidden names ---- */
+
+static const char *const table_extensions[] = {".csv",   ".tsv",    ".json",    ".jsonl", ".ndjson", ".parquet", ".pq",
+                                               ".arrow", ".arrows", ".feather", ".ipc",   ".gz",     ".zst",     NULL};
+static const char *const markers[] = {"_success",   "_metadata", "_common_metadata", "_manifest", "_schema",
+                                      "_committed", "_started",  "_temporary",       "_tmp",      NULL};
+
+static bool is_marker(const char *name)
+{
+    for (const char *const *marker = markers; *marker; marker++)
+        if (strncasecmp(name, *marker, strlen(*marker)) == 0 && strchr("._-/", name[strlen(*marker)]))
+            return true;
+    return false;
+}
+
+static bool has_table_extension(const char *name, size_t length)
+{
+    for (const char *const *extension = table_extensions; *extension; extension++) {
+        const size_t size = strlen(*extension);
+        if (length > size && strncasecmp(name + length - size, *extension, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool pf_name_is_hidden(const char *name)
+{
+    if (*name != '_')
+        return *name == '.';
+    const size_t length = strcspn(name, "/");
+    return is_marker(name) || (!memchr(name, '=', length) && !has_table_extension(name, length));
 }

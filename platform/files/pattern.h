@@ -17,10 +17,8 @@ bool pf_pattern_matches(const char *pattern, const char *name);
 bool pf_pattern_recurses(const char *pattern);
 const char *pf_pattern_rest(const char *pattern); /* after it and its slashes */
 
-/* A directory that is an input stands for its entries, except for these. */
-static inline bool pf_name_is_hidden(const char *name)
-{
-    return *name == '.' || *name == '_';
-}
+/* A directory that is an input stands for its entries, except for these: the names that start with a dot, and those that start with an
+ * underscore and are not named like a table or a partition. Hadoop and its kin keep their markers and unfinished work under the latter. */
+bool pf_name_is_hidden(const char *name);
 
 #endif

@@ -27,6 +27,7 @@ _AUXILIARY = re.compile(
     r"|\.(md|rst|pdf|html|png|jpg|svg|py|sh|ipynb|sql|cypher|ya?ml|crc)$"
 )
 _LEFTOVER = re.compile(r"~$|^~\$|^#(.*#)?$|\.(bak|tmp|orig|old|swp|crdownload)$")
+_MARKER = re.compile(r"_(success|(common_)?metadata|manifest|schema|committed|started|temporary|tmp)([._-]|\Z)")
 _SPECIAL = re.compile(r"[*?[\\]")
 _MEMBER = r"\[:([a-z]{1,7}):\]|\\?(.)(?:-(?!\])\\?(.))?"
 _CLASSES = {
@@ -38,7 +39,7 @@ _UNSEEN = 0x2 | 0x4  # the attributes HIDDEN and SYSTEM of Explorer's own files
 _PIECE = 1 << 16  # bytes that are compared at a time
 _OPENERS: dict[str, Callable[..., Any]] = {".gz": gzip.open, ".zst": zstd.open}
 _LINE_ENDS = b"\r\n"
-MARK = "/./"  # the directories named COLUMN=VALUE after it fill properties
+MARK = "/./"  # a search has found the directories named COLUMN=VALUE after it, so they must fill properties
 
 
 class Overlap(str):
@@ -97,7 +98,7 @@ def needs_search(path: str) -> bool:
 
 
 def as_pattern(path: str) -> str:
-    """In Python a final ** matches at every depth, as in `glob`. The command takes it for *, so it hides `a/_b.csv`."""
+    """In Python a final ** matches at every depth, as in `glob`. For the command it is *, which hides `a/_b/c.csv`."""
     deep = os.path.basename(path) == "**" and not path.startswith("s3://") and _is_pattern(path)
     return path + "/*" if deep else path
 
@@ -120,6 +121,13 @@ def _translate(component: str) -> re.Pattern[str]:
     return re.compile(visible + text, re.DOTALL | re.ASCII | (re.IGNORECASE if os.name == "nt" else 0))
 
 
+def _is_hidden(name: str) -> bool:
+    """As pf_name_is_hidden decides."""
+    if not name.startswith("_"):
+        return name.startswith(".")
+    return bool(_MARKER.match(name.lower())) or not ("=" in name or name.lower().endswith((*_DATA, ".json")))
+
+
 def _steps(directory: File, rest: str) -> Iterator[tuple[File, str]]:
     """The entries of a directory that fit the rest of a pattern, each with what remains of that."""
 
@@ -139,10 +147,11 @@ def _steps(directory: File, rest: str) -> Iterator[tuple[File, str]]:
     if rest.startswith("**/"):
         yield child(""), after
         after = rest
-    fits = _translate(first or "[!_]*").fullmatch
+    fits = _translate(first).fullmatch
     for entry in sorted(os.scandir(directory.path or "."), key=lambda entry: os.fsencode(entry.name)):
         attributes = getattr(entry.stat(follow_symlinks=False), "st_file_attributes", 0) if os.name == "nt" else 0
-        if fits(entry.name) and attributes & _UNSEEN != _UNSEEN:
+        is_chosen = fits(entry.name) if first else not _is_hidden(entry.name)
+        if is_chosen and attributes & _UNSEEN != _UNSEEN:
             yield child(entry.name, entry.is_symlink()), after
 
 
