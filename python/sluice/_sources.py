@@ -4,6 +4,7 @@ from __future__ import annotations  # or inspect.signature() fails on the names 
 
 import itertools
 import os
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -98,8 +99,8 @@ def frame(source: Any) -> tuple[pyarrow.RecordBatchReader, int]:
 
 def upload_name(path: str) -> str:
     """A file's name for a host, below the directories named COLUMN=VALUE that supply its other columns."""
-    *directories, name = path.replace(os.sep, "/").split("/")
-    if "=" in os.path.dirname(marked := path.partition(MARK)[2]):
-        return f".{MARK}{marked}"
-    partition = list(itertools.takewhile(lambda directory: "=" in directory[1:], reversed(directories)))
-    return "/".join([*reversed(partition), name])
+    path = path.replace(os.sep, "/")
+    first = re.search(r"(?<![^/])[^/=]+=[^/]*/", path)
+    if not first:
+        return path.rpartition("/")[2]
+    return (f".{MARK}" if MARK in path[: first.start()] else "") + path[first.start() :]

@@ -54,7 +54,7 @@ REPEATABLE = ("--type", "--null", "--key", "--link", "--endpoints", "--encoding"
 # The start of each text that has no case, and why.
 WITHOUT_CASE = {
     "it reports what a flag that was given has done, and suggests nothing": [
-        "warning: no value of %s is a key", "are skipped because of",
+        "warning: no value of %s is a key",
         "without --on-error skip, the first", "%s: --ignore-unknown skips column",
         "--ignore-unknown skipped", "--where applies to every type",
         " of the part, and --max-errors"],

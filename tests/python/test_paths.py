@@ -251,7 +251,7 @@ class Paths(ApiTest):
 
     def test_partitions_fill_properties_on_every_route(self) -> None:
         rows = [("d/day=1/city=x/a.csv", 1), ("d/day=2/city=y/a.jsonl", 2), ("d/day=3/more/a.arrow", 3)]
-        rows += [("d/day=__HIVE_DEFAULT_PARTITION__/a.csv", None), ("e/day=5/a.csv", None), ("e/day=%36/a.csv", 6)]
+        rows += [("d/day=__HIVE_DEFAULT_PARTITION__/a.csv", None), ("e/day=5/a.csv", 5), ("e/day=%36/a.csv", 6)]
         put(*dict(rows), "d/current -> day=1", "day=7/a.csv -> ../d/day=1/city=x/a.csv")
         self.write("day=7/b.csv", "file,day\nown,8\n")
         for said in self.routes("d", "e/day=5", "e/./day=%36/a.csv", "day=*"):
@@ -265,8 +265,22 @@ class Paths(ApiTest):
             self.assertEqual(self.stored("K"), [("d/day=1/a.csv", 1)])
         self.assertIn("a.csv:2", self.run_program("load", "G", "K=d").err)
         self.assertRegex(self.refused(4, "load", "G", "P=e").err, "column day: .*\n.*COLUMN=VALUE")
-        self.assertIn('"day"', self.done("load", "G", "P=e", "--ignore-unknown").err)
-        self.assertEqual(self.stored(), [("e/day=x/a.csv", None)])
+        put("f/day=2/city=x/a.csv")
+        self.assertIn('"city"', self.done("load", "G", "P=f", "--ignore-unknown").err)
+        self.assertEqual(self.stored(), [("f/day=2/city=x/a.csv", 2)])
+
+    def test_a_named_partition_fills_its_property_on_every_route(self) -> None:
+        rows = [("run=a/day=1/a.csv", 1), ("d/Day=2/more/a.jsonl", 2), ("d/day=3/a.arrow", 3), ("d/a.csv", None)]
+        put(*dict(rows))
+        for said in self.routes("run=a/day=1", "d/Day=2/more/a.jsonl", "d/day=3/*", "d/day=3/../a.csv"):
+            self.assertEqual((self.stored(), said), (rows, []))
+
+    def test_an_underscore_hides_no_table_on_any_route(self) -> None:
+        read = ["d/_b.csv", "d/_c.jsonl", "d/_tmpl.csv.gz", "d/a.csv"]
+        markers = "_SUCCESS", "_metadata", "_metadata.json", "_committed_1", "_delta_log/0.json", "_temporary/0/a.csv"
+        put(*read, *(f"d/{name}" for name in markers))
+        for said in self.routes("d"):
+            self.assertEqual(([file for file, _ in self.stored()], said), (read, []))
 
     def test_the_same_bytes_in_another_partition_are_no_retry(self) -> None:
         put("d/day=1/a.csv", "e/day=2/a.csv -> ../../d/day=1/a.csv")
@@ -322,7 +336,7 @@ class Paths(ApiTest):
                     self.assertEqual(self.outcome(paths, in_python=True), self.outcome(paths, in_python=False))
 
     def test_a_final_double_star_matches_every_depth_in_python(self) -> None:
-        names = ["d/_a.csv", "d/b/f.csv", "d/b/_c.csv", "d/b/_d/e.csv"]
+        names = ["d/_a.csv", "d/b/_c.csv", "d/b/f.csv", "d/b/_d/e.csv"]
         put(*names, "d/b/_SUCCESS", "d/b/.g.csv")
         for in_python in (False, True):
             self.assertEqual(self.outcome(["d/**"], in_python), ([(name, None) for name in names], []))

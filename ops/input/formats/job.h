@@ -446,6 +446,9 @@ uint32_t imp_find_padded_column(const imp_table *table);                        
 
 /* Sets input->remap.partitions from the directories after `named` bytes of its path, or after its mark. */
 sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t named, sluice_error *err);
+/* The other directories of that path, outermost first. Those from the offset *ret_adjacent on lie directly above the file. */
+sluice_status imp_list_named_partitions(imp_job *job, const co_load_input *input, const wk_partition **ret_first,
+                                        size_t *ret_adjacent, sluice_error *err);
 const char *imp_marked_path(imp_job *job, const co_load_input *input); /* gives a host the same partitions */
 sluice_status imp_find_partitions(imp_job *job, sluice_error *err);    /* once the tables have their own columns */
 /* Gives the rows of an open CSV or JSON table this value, which may be NULL, unless the table has such a column. */

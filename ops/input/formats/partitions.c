@@ -3,9 +3,9 @@
  *
  *   Parquet                    its reader takes the directories directly above the file
  *   CSV and JSON with a plan   the same directories are columns of the table, inferred like CSV fields
- *   any other input            the loader fills existing properties from the directories that a search has found. Those
- *                              that the user spelled out count only after the mark "/./", as in rsync. So a path alone
- *                              carries them to a host. A load by label makes columns of those that are new to the label.
+ *   any other input            the loader fills existing properties from all directories of the path. One that a search has
+ *                              found must have a property, unlike one that the user spelled out (import/directories.c). The
+ *                              mark "/./" ends the latter, as in rsync, so a path alone carries both kinds to a host.
  */
 #include "ops/input/formats/job.h"
 #include "platform/files/path.h"
@@ -48,6 +48,26 @@ static bool has_own_partitions(const imp_job *job, const char *name)
            (planned && !(dot && wk_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc")));
 }
 
+/* Decodes the directory between these places of the path. *ret_partition is NULL unless it is named COLUMN=VALUE. */
+static sluice_status read_partition(imp_job *job, const char *path, const char *start, const char *end,
+                                    wk_partition **ret_partition, sluice_error *err)
+{
+    const char *equals = memchr(start, '=', (size_t)(end - start));
+
+    *ret_partition = NULL;
+    if (!equals || equals == start)
+        return SLUICE_OK;
+    const char *column = unescape(job, start, equals), *value = unescape(job, equals + 1, end);
+    if (job->arena.failed)
+        return pf_fail_memory(err);
+    if (!column[0] || (!value[0] && equals + 1 < end))
+        return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a partition is too long",
+                               "%s: a partition is longer than 256 bytes", path);
+    IMP_NEW(job, *ret_partition, 1);
+    **ret_partition = (wk_partition){NULL, column, is_null(value) ? NULL : value, (size_t)(start - path)};
+    return SLUICE_OK;
+}
+
 sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t named, sluice_error *err)
 {
     const char *path = input->path, *mark = strstr(path, MARK), *name = pf_path_name(path);
@@ -57,20 +77,41 @@ sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t nam
     if (has_own_partitions(job, name))
         return SLUICE_OK;
     for (const char *end; start < name && (end = strchr(start, '/')); start = end + 1) {
-        const char *equals = memchr(start, '=', (size_t)(end - start));
         wk_partition *partition;
-        if (!equals || equals == start)
+        PF_TRY(read_partition(job, path, start, end, &partition, err));
+        if (!partition)
             continue;
-        const char *column = unescape(job, start, equals), *value = unescape(job, equals + 1, end);
-        if (job->arena.failed)
-            return pf_fail_memory(err);
-        if (!column[0] || (!value[0] && equals + 1 < end))
-            return pf_fail_private(err, SLUICE_RESOURCE_LIMIT, "a partition is too long",
-                                   "%s: a partition is longer than 256 bytes", path);
-        IMP_NEW(job, partition, 1);
-        *partition = (wk_partition){NULL, column, is_null(value) ? NULL : value, (size_t)(start - path)};
         *last = partition;
         last = &partition->next;
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_list_named_partitions(imp_job *job, const co_load_input *input, const wk_partition **ret_first,
+                                        size_t *ret_adjacent, sluice_error *err)
+{
+    const char *path = input->path, *name = pf_path_name(path);
+    const size_t found = input->remap.partitions ? input->remap.partitions->offset : (size_t)(name - path);
+    bool is_adjacent = true;
+
+    *ret_first = NULL;
+    *ret_adjacent = (size_t)(name - path);
+    if (has_own_partitions(job, name))
+        return SLUICE_OK;
+    for (const char *end; (end = pf_path_separator_before(path, name));) {
+        wk_partition *partition;
+        name = pf_path_name_before(path, end);
+        const wk_name directory = {name, (size_t)(end - name)};
+        if (imp_equals(directory, "..")) /* the file need not lie below the directories before it */
+            break;
+        PF_TRY(read_partition(job, path, name, end, &partition, err));
+        is_adjacent &= partition || directory.length == 0 || imp_equals(directory, ".");
+        if (is_adjacent)
+            *ret_adjacent = (size_t)(name - path);
+        if (partition && partition->offset < found) {
+            partition->next = *ret_first;
+            *ret_first = partition;
+        }
     }
     return SLUICE_OK;
 }

@@ -1,10 +1,19 @@
 /*
- * Directories named COLUMN=VALUE (ops/input/formats/partitions.c) for which the graph has no property. A load by label adds the
- * property, and for any other load they are a doubt. --ignore-unknown drops the values of all such directories.
+ * Decides which directories named COLUMN=VALUE (ops/input/formats/partitions.c) give their values to the rows of a load.
+ *
+ *   | The graph has         | A search has found the directory   | The user has spelled it out                        |
+ *   |-----------------------|------------------------------------|----------------------------------------------------|
+ *   | its property          | it fills that                      | it fills that                                      |
+ *   | none, but may add one | it adds the property               | it adds the property, if it is directly above the  |
+ *   |                       |                                    | file                                               |
+ *   | none                  | a doubt                            | it is only a part of the path                      |
+ *
+ * Only a load by label adds such a property, and not with --ignore-unknown.
  */
-#include "ops/input/import/import.h"
+#include "ops/input/import/record.h"
 #include "store/labels/declared.h"
 #include "store/labels/source.h"
+#include "store/schema/labels.h"
 
 /* NULL if there is no graph yet, or if it cannot be read, which the load then reports. */
 static st_schema *read_schema(const imp_job *job)
@@ -46,8 +55,8 @@ static bool takes_new_properties(const imp_job *job, const st_schema *schema, co
                                !imp_option(job, "plan")->given && job->options.if_same_count == 0;
     st_source *source = NULL;
 
-    if (!schema->open || !is_plain_load || imp_option(job, "tables")->given || job->options.mode == CO_LOAD_DELETE ||
-        imp_without_type_prefix(input->type) != input->type)
+    if (!schema->open || !is_plain_load || job->options.ignore_unknown || imp_option(job, "tables")->given ||
+        job->options.mode == CO_LOAD_DELETE || imp_without_type_prefix(input->type) != input->type)
         return false;
     if (st_source_find(schema, input->type, ST_WANT_ANY, &source, NULL) != SLUICE_OK) /* the load reports that */
         return false;
@@ -56,20 +65,13 @@ static bool takes_new_properties(const imp_job *job, const st_schema *schema, co
     return !is_declared;
 }
 
-static const char *explain_skip(const imp_job *job, bool is_known)
+static void warn_of_skip(imp_job *job, const co_load_input *input, const wk_partition *partition)
 {
-    if (is_known)
-        return "are skipped because of --ignore-unknown";
-    if (job->options.ignore_unknown)
-        return "fill no property";
-    return "fill no property; to keep their values, declare that property first";
-}
+    const bool is_ignored = job->options.ignore_unknown;
 
-static void warn_of_skip(imp_job *job, const co_load_input *input, const wk_partition *partition, bool is_known)
-{
-    op_warn_of_input(
-        job->call, job->options.ignore_unknown ? OP_WARN_COLUMN_IGNORED : OP_WARN_PART_SKIPPED, input->path,
-        imp_format(job, "the COLUMN=VALUE directories of \"%s\" %s", partition->name, explain_skip(job, is_known)));
+    op_warn_of_input(job->call, is_ignored ? OP_WARN_COLUMN_IGNORED : OP_WARN_PART_SKIPPED, input->path,
+                     imp_format(job, "the COLUMN=VALUE directories of \"%s\" fill no property%s", partition->name,
+                                is_ignored ? "" : "; to keep their values, declare that property first"));
 }
 
 sluice_status imp_adopt_partitions(imp_job *job, bool is_bound, sluice_error *err)
@@ -84,36 +86,122 @@ sluice_status imp_adopt_partitions(imp_job *job, bool is_bound, sluice_error *er
             if (is_bound && job->tables[i].format != WK_FORMAT_ARROW)
                 PF_TRY(imp_add_partition(job, &job->tables[i], partition->name, partition->value, err));
             else
-                warn_of_skip(job, input, partition, false);
+                warn_of_skip(job, input, partition);
         }
     }
     return SLUICE_OK;
 }
 
-void imp_check_partitions(imp_job *job)
+/* The name of the property that a directory fills; NULL. Names match as those of columns do, since Hive writes them in lower case. */
+static const char *find_property(imp_job *job, const st_schema *schema, const char *type, const char *directory)
 {
-    co_load_input *inputs = (void *)job->inputs.data, previous = {0};
-    st_schema *schema = NULL;
+    const wk_name name = {directory, strlen(directory)};
+    const char *found = NULL;
+
+    if (imp_may_fill(job, schema, type, directory))
+        return directory;
+    for (const st_type_def *each = schema->types; each < schema->types + schema->type_count; each++)
+        for (const st_property *own = each->properties; own < each->properties + each->property_count; own++) {
+            const bool is_other = strcmp(own->name, found ? found : directory) != 0;
+            if (!is_other || st_property_is_hidden(own) || !wk_is_loosely(&name, own->name) ||
+                !imp_may_fill(job, schema, type, own->name))
+                continue;
+            if (found)
+                return NULL;
+            found = imp_format(job, "%s", own->name);
+        }
+    return found;
+}
+
+typedef struct selection {
+    imp_job *job;
+    st_schema *schema; /* see read_schema */
+    bool has_read_schema;
+    co_load_input previous;    /* as it was listed. Its directories have had their warnings */
+    const wk_partition **last; /* of the input at hand */
+} selection;
+
+static sluice_status keep_partition(selection *s, const wk_partition *partition, const char *name, sluice_error *err)
+{
+    wk_partition *kept;
+
+    IMP_NEW(s->job, kept, 1);
+    *kept = (wk_partition){NULL, name, partition->value, partition->offset};
+    *s->last = kept;
+    s->last = &kept->next;
+    return SLUICE_OK;
+}
+
+static sluice_status select_named(selection *s, const co_load_input *input, const wk_partition *partition,
+                                  bool is_adjacent, sluice_error *err)
+{
+    imp_job *job = s->job;
+
+    if (!s->schema) /* the loader passes over a directory that fills no property */
+        return keep_partition(s, partition, partition->name, err);
+    const char *type = input->type[0] ? input->type : imp_file_stem(job, input->path);
+    const char *property = find_property(job, s->schema, type, partition->name);
+    if (property)
+        return keep_partition(s, partition, property, err);
+    if (!is_adjacent || !st_name_is_valid(partition->name, strlen(partition->name), false))
+        return SLUICE_OK;
+    const bool is_arrow =
+        wk_is_one_of(imp_implied_format(input), strlen(imp_implied_format(input)), "arrow arrows feather");
+    /* --evolve may add the property for a column of the file, and a retry must still have the same directories in its digest. */
+    if (imp_option(job, "evolve")->given || (!is_arrow && takes_new_properties(job, s->schema, input)))
+        return keep_partition(s, partition, partition->name, err);
+    return SLUICE_OK;
+}
+
+static sluice_status select_found(selection *s, const co_load_input *input, const wk_partition *partition,
+                                  sluice_error *err)
+{
+    imp_job *job = s->job;
+    const char *property = s->schema ? find_property(job, s->schema, input->type, partition->name) : NULL;
+
+    if (property)
+        return keep_partition(s, partition, property, err);
+    const bool was_judged = s->previous.type && strcmp(s->previous.type, input->type) == 0 &&
+                            wk_partition_find(s->previous.remap.partitions, partition->name);
+    if (!was_judged && !(s->schema && takes_new_properties(job, s->schema, input)))
+        warn_of_skip(job, input, partition);
+    if (job->options.ignore_unknown && s->schema)
+        return SLUICE_OK;
+    return keep_partition(s, partition, partition->name, err);
+}
+
+static sluice_status select_partitions(selection *s, co_load_input *input, sluice_error *err)
+{
+    const co_load_input listed = *input;
+    const wk_partition *named;
+    size_t adjacent;
+
+    PF_TRY(imp_list_named_partitions(s->job, input, &named, &adjacent, err));
+    if (!named && !listed.remap.partitions)
+        return SLUICE_OK;
+    if (!s->has_read_schema)
+        s->schema = read_schema(s->job);
+    s->has_read_schema = true;
+    input->remap.partitions = NULL;
+    s->last = &input->remap.partitions;
+    IMP_EACH (const wk_partition, partition, named)
+        PF_TRY(select_named(s, &listed, partition, partition->offset >= adjacent, err));
+    IMP_EACH (const wk_partition, partition, listed.remap.partitions)
+        PF_TRY(select_found(s, &listed, partition, err));
+    s->previous = listed;
+    return SLUICE_OK;
+}
+
+sluice_status imp_check_partitions(imp_job *job, sluice_error *err)
+{
+    co_load_input *inputs = (void *)job->inputs.data;
+    selection s = {.job = job};
+    sluice_status status = SLUICE_OK;
 
     if (!job->options.graph_path && !job->schema_only) /* an upload: the host has the schema */
-        return;
-    for (uint32_t i = 0; i < job->options.input_count; i++) {
-        co_load_input *input = &inputs[i];
-        if (!input->remap.partitions)
-            continue;
-        schema = previous.type ? schema : read_schema(job);
-        const bool same_type = previous.type && strcmp(previous.type, input->type) == 0;
-        IMP_EACH (const wk_partition, partition, input->remap.partitions) {
-            if (same_type && wk_partition_find(previous.remap.partitions, partition->name))
-                continue;
-            const bool known = schema && imp_may_fill(job, schema, input->type, partition->name);
-            const bool is_stored = known || (schema && takes_new_properties(job, schema, input));
-            if (job->options.ignore_unknown || !is_stored)
-                warn_of_skip(job, input, partition, known);
-        }
-        previous = *input;
-        if (job->options.ignore_unknown)
-            input->remap.partitions = NULL;
-    }
-    st_schema_free(schema);
+        return SLUICE_OK;
+    for (uint32_t i = 0; i < job->options.input_count && status == SLUICE_OK; i++)
+        status = select_partitions(&s, &inputs[i], err);
+    st_schema_free(s.schema);
+    return status;
 }

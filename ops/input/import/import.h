@@ -36,7 +36,8 @@ bool imp_is_label_name(const char *name);              /* :A or [:R], which no t
 bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name, const char *property);
 /* Settles the directories that imp_check_partitions has left to a load by label. With `is_bound`, the tables are open. */
 sluice_status imp_adopt_partitions(imp_job *job, bool is_bound, sluice_error *err);
-void imp_check_partitions(imp_job *job); /* of job->inputs; warns of the columns that are skipped */
+/* Leaves job->inputs with the directories that their rows take, and warns of those that are skipped. */
+sluice_status imp_check_partitions(imp_job *job, sluice_error *err);
 
 /* ---- neo4j.c ---- */
 

@@ -508,7 +508,7 @@ sluice_status imp_list_inputs(imp_job *job, bool expand, bool untyped, sluice_er
     job->options.input_count = (uint32_t)(job->inputs.length / sizeof(co_load_input));
     if (expand)
         PF_TRY(imp_detect_exported_tables(job, err));
-    imp_check_partitions(job);
+    PF_TRY(imp_check_partitions(job, err));
     PF_TRY(imp_fetch_inputs(job, err));
     PF_TRY(imp_find_text_marks(job, err));
     for (uint32_t i = 0; i < job->options.input_count && job->call->namesakes == OP_NAMESAKES_DIFFER; i++)

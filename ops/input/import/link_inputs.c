@@ -280,7 +280,8 @@ static sluice_status meet_column(imp_job *job, imp_table *table, const imp_store
 
     if (!imp_names_rows_of(job, table->number, type) || is_compared(job, property))
         return SLUICE_OK;
-    for (const wk_partition *part = table->given.remap.partitions; part; part = part->next)
+    const bool has_column = !table->json && find_column(table, type, at) != IMP_NONE;
+    for (const wk_partition *part = table->given.remap.partitions; part && !has_column; part = part->next)
         if (wk_is_loosely(&(wk_name){part->name, strlen(part->name)}, property->name))
             return refuse(table, link, "a directory gives that value", "import these files instead", err);
     PF_TRY(imp_list_members(job, table, err));
