@@ -10,7 +10,9 @@
  */
 #include "ops/input/import/first_row.h"
 #include "store/value/scalar.h"
+#include "worker/ingest/column_types.h"
 #include "worker/ingest/usual_names.h"
+#include <ctype.h>
 
 #define SAMPLE_ROWS    2000u
 #define FEW_ROWS       64u /* suffice for a wide table with usual names, which is no list of edges or triples */
@@ -306,8 +308,7 @@ static sluice_status weigh_text(const evidence *e, const imp_table *table, uint3
 
     if (column->foreign * 2 > column->values)
         PF_TRY(is_foreign(e, table, &cell, &is_key, err));
-    /* A schema is inferred for a load, which takes a first row of text for the header. */
-    if (!e->job->schema_only && (recurs || is_key || is_address(cell.text))) {
+    if (recurs || is_key || is_address(cell.text)) {
         signs->is_like_data = true;
         signs->is_unlike_columns |= is_typed && imp_is_first_row_text(table); /* a second header row may repeat it */
         return SLUICE_OK;
@@ -401,5 +402,116 @@ sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, 
             PF_TRY(weigh_text(&e, table, i, &signs, err));
     }
     *ret_verdict = weigh_signs(&e, table, signs);
+    return SLUICE_OK;
+}
+
+/* ---- the first row of a load ---- */
+
+static bool is_known_name(imp_job *job, const imp_table *table, uint32_t column, bool in_any_type)
+{
+    const st_schema *schema = job->base;
+    const char *type = imp_without_type_prefix(table->given.type);
+
+    if (wk_find_column_type(&table->dialect, type, table->columns[column].name).item.text)
+        return true;
+    for (uint32_t t = 0; schema && t < schema->type_count; t++)
+        for (uint32_t i = 0; i < schema->types[t].property_count; i++) {
+            const char *name = schema->types[t].properties[i].name;
+            if (imp_column_resembles(table, column, name) &&
+                (in_any_type || imp_may_fill(job, schema, table->given.type, name)))
+                return true;
+        }
+    return false;
+}
+
+/* One name of its own type or label suffices. Those of other types count only together. */
+static bool has_known_names(imp_job *job, const imp_table *table)
+{
+    bool are_all_known = true;
+
+    for (uint32_t i = 0; i < table->count; i++) {
+        if (is_known_name(job, table, i, false))
+            return true;
+        are_all_known = are_all_known && is_known_name(job, table, i, true);
+    }
+    return are_all_known;
+}
+
+static bool have_same_first_row(const imp_table *a, const imp_table *b)
+{
+    bool are_same = a->format == b->format && a->count == b->count && strcmp(a->given.path, b->given.path) != 0;
+
+    for (uint32_t i = 0; are_same && i < a->count; i++)
+        are_same = strcmp(a->columns[i].heading, b->columns[i].heading) == 0;
+    return are_same;
+}
+
+static bool shares_first_row(const imp_job *job, const imp_table *table)
+{
+    return (table->number > 0 && have_same_first_row(table - 1, table)) ||
+           (table->number + 1 < job->table_count && have_same_first_row(table + 1, table));
+}
+
+/* As programmers write names: first_seen or firstSeen. */
+static bool is_identifier(wk_name text)
+{
+    bool fits = text.length > 0 && (text.text[0] == '_' || (text.text[0] >= 'a' && text.text[0] <= 'z'));
+
+    for (size_t i = 1; fits && i < text.length; i++)
+        fits = text.text[i] == '_' || isalnum((unsigned char)text.text[i]);
+    return fits;
+}
+
+typedef struct spellings {
+    uint64_t with_identifier, with_other; /* columns, as bits */
+} spellings;
+
+static sluice_status note_spellings(void *context, imp_table *table, sluice_error *err)
+{
+    spellings *s = context;
+
+    (void)err;
+    for (uint32_t i = 0; i < table->count && i < COLUMNS_SEEN && !table->fault; i++) {
+        if (!imp_has_value(table, i))
+            continue;
+        if (is_identifier((wk_name){table->cells[i].text, table->cells[i].length}))
+            s->with_identifier |= UINT64_C(1) << i;
+        else
+            s->with_other |= UINT64_C(1) << i;
+    }
+    return SLUICE_OK;
+}
+
+/* Has the first row only identifiers, above a column that has none? */
+static sluice_status has_only_identifiers(imp_job *job, imp_table *table, bool *ret_has, sluice_error *err)
+{
+    spellings s = {0};
+
+    *ret_has = false;
+    for (uint32_t i = 0; i < table->count; i++)
+        if (!is_identifier(imp_heading_of(table, i).name))
+            return SLUICE_OK;
+    PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, note_spellings, &s, .with_malformed = true}, err));
+    *ret_has = (s.with_other & ~s.with_identifier) != 0;
+    return SLUICE_OK;
+}
+
+sluice_status imp_judge_loaded_row(imp_job *job, imp_table *table, imp_first_row *ret_verdict, sluice_error *err)
+{
+    bool is_header = false;
+
+    *ret_verdict = IMP_ROW_HEADER;
+    if (table->count == 0 || has_known_names(job, table) ||
+        (imp_is_first_row_text(table) && shares_first_row(job, table)))
+        return SLUICE_OK;
+    const uint32_t unused = job->sets + 1;
+    job->sets += 2;
+    PF_TRY(imp_judge_first_row(job, table, unused, ret_verdict, err));
+    if (*ret_verdict == IMP_ROW_MAY_BE_TITLE && imp_has_usual_name(job, table))
+        is_header = true;
+    else if (*ret_verdict != IMP_ROW_HEADER)
+        PF_TRY(has_only_identifiers(job, table, &is_header, err));
+    if (is_header)
+        *ret_verdict = IMP_ROW_HEADER;
     return SLUICE_OK;
 }

@@ -17,5 +17,7 @@ sluice_status imp_collect_first_rows(imp_job *job, imp_table *table, uint32_t se
 /* `set` is that of imp_collect_first_rows, and may be empty. */
 sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, imp_first_row *ret_verdict,
                                   sluice_error *err);
+/* The same for a load, whose files are expected to have a header row. So weaker signs settle that they do. */
+sluice_status imp_judge_loaded_row(imp_job *job, imp_table *table, imp_first_row *ret_verdict, sluice_error *err);
 
 #endif

@@ -49,6 +49,9 @@ static sluice_status decide_header(imp_job *job, imp_table *table, uint32_t valu
     sluice_error question = {0};
     imp_first_row found;
 
+    *ret_header = true;
+    if (job->schema_only && imp_is_first_row_text(table)) /* a load takes it for the header, or refuses it (open.c) */
+        return SLUICE_OK;
     PF_TRY(imp_judge_first_row(job, table, values, &found, err));
     *ret_header = found != IMP_ROW_DATA;
     if (found == IMP_ROW_DATA || found == IMP_ROW_HEADER || job->schema_only || imp_remembers_header(job, table))

@@ -77,19 +77,24 @@ static sluice_status warn_of_odd_row(imp_job *job, imp_table *table, sluice_erro
     return op_warnings_check(job->call, err); /* before the row fails for another cause, such as an empty key */
 }
 
-/* A load takes the first row for the header, and an open graph would make properties of its values. */
-static sluice_status warn_of_missing_header(imp_job *job, imp_table *table, sluice_error *err)
+/* A load takes the first row for the header, so its values must not become the names of new properties. */
+static sluice_status check_header(imp_job *job, imp_table *table, sluice_error *err)
 {
+    const bool adds_properties = !job->as_loaded || imp_option(job, "evolve")->given || (job->base && job->base->open);
     imp_first_row verdict;
 
-    if (!job->as_loaded || table->dialect.no_header || imp_option(job, "header")->given || imp_is_first_row_text(table))
+    if (!job->schema_only || table->dialect.no_header || table->choices.has_header_rows ||
+        (!adds_properties && imp_is_first_row_text(table)))
         return SLUICE_OK;
-    PF_TRY(imp_judge_first_row(job, table, ++job->sets, &verdict, err));
-    if (verdict == IMP_ROW_DATA)
-        op_warn(job->call, OP_WARN_HEADER_DOUBTFUL,
-                "warning: %s: the first row has values like those below it; if it is data, add --no-header --columns "
-                "A,B, and otherwise --header each",
-                table->given.path);
+    PF_TRY(imp_judge_loaded_row(job, table, &verdict, err));
+    if (verdict == IMP_ROW_HEADER || (!adds_properties && verdict != IMP_ROW_DATA))
+        return SLUICE_OK;
+    const char *doubt = verdict == IMP_ROW_DATA ? "the first row has values like those below it"
+                                                : "cannot tell whether the first row is a header";
+    const char *remedy = "if it is data, add --no-header --columns A,B, and otherwise --header each";
+    if (!job->as_loaded)
+        return imp_fail(table, table->dialect.skip_lines + 1, SLUICE_INPUT_SYNTAX, remedy, err, "%s", doubt);
+    op_warn(job->call, OP_WARN_HEADER_DOUBTFUL, "warning: %s: %s; %s", table->given.path, doubt, remedy);
     return SLUICE_OK;
 }
 
@@ -100,8 +105,8 @@ static sluice_status examine_rows(imp_job *job, sluice_error *err)
         PF_TRY(imp_find_quoted_nulls(job, table, err));
         if (table->format != WK_FORMAT_CSV || table->doubt || job->repeats || table->given.is_exported)
             continue;
-        PF_TRY(warn_of_missing_header(job, table, err));
         PF_TRY(warn_of_odd_row(job, table, err));
+        PF_TRY(check_header(job, table, err));
     }
     return imp_compare_dated_files(job, err);
 }
