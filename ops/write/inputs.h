@@ -29,7 +29,7 @@
     {"comment", 0, OP_BYTE, "C", "skip lines that start with this character", 0}, \
     {"short-rows", 0, OP_FLAG, NULL, "missing fields at the end of a row are empty", 0}, \
     {"trim", 0, OP_FLAG, NULL, "remove the spaces around the fields of CSV", 0}, \
-    {"date-format", 0, OP_TEXT, "F", "the format of dates and timestamps in CSV, such as %d/%m/%Y", 0}, \
+    {"date-format", 0, OP_TEXT, "F", "the format of dates and timestamps in CSV and JSON, such as %d/%m/%Y", 0}, \
     {"decimal-comma", 0, OP_FLAG, NULL, "numbers in CSV are written as 1,5", 0}, \
     {"no-header", 0, OP_FLAG, NULL, "files have no header row: the names come from --columns", 0}, \
     {"columns", 0, OP_TEXT, "A,B", "names of the columns for --no-header", 0}, \

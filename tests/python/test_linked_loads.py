@@ -168,11 +168,11 @@ class Loads(Links):
         self.assertEqual((again["commit"], again["repeated"], self.edges()), (first["commit"], True, [(1, 3), (2, 1)]))
         self.refusal("IDEMPOTENCY_CONFLICT", "load", {"Shop=a.csv": "id,city\n1,1\n"}, words)
 
-    def test_only_a_file_of_the_remembered_name_gets_its_format(self) -> None:
+    def test_a_file_but_no_export_gets_the_remembered_format(self) -> None:
         self.give("import", {"T.csv": "id;x;w\n1;1,5;a\n2;2,5;?\n"}, "--decimal-comma --null ?")
         self.done("export", "G", "out", "--format", "csv")
         text = "id;w\n1;?\n"
-        cases = [("T=T.csv", "", None), ("T=T-2026-03-01.csv", "", None), ("T=other.csv", "", "?")]
+        cases = [("T=T.csv", "", None), ("T=T-2026-03-01.csv", "", None), ("T=other.csv", "", None)]
         for name, words, value in [*cases, ("T=T.csv", "--no-as-before", "?")]:
             self.give("load", {name: text}, f"--mode upsert {words}")
             self.assertEqual(self.query("MATCH (t:T {id: 1}) RETURN t.w"), [(value,)], (name, words))

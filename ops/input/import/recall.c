@@ -1,6 +1,7 @@
 /* See ops/input/import/recall.h. */
 #include "ops/input/import/recall.h"
 #include "coord/stages/commit_outcome.h"
+#include "ops/input/import/other_names.h"
 #include "ops/input/import/supplied.h"
 #include "ops/input/import/syntax.h"
 #include "ops/table.h"
@@ -173,16 +174,28 @@ static sluice_status find_reading(imp_job *job, const co_load_input *input, cons
     return SLUICE_OK;
 }
 
-/* A load names its type, so that says nothing about the origin of the rows. Only a file of the same name and format is read as
- * before. */
-static const imp_reading *find_reading_for_load(imp_job *job, const co_load_input *input)
+/* A load names its type, which says nothing about the origin of the rows. So only a file of the same name and format is read as before.
+ * Any other gets the flags that fit it. A pipe, a frame and an export come from a program, and get none. */
+static sluice_status find_reading_for_load(imp_job *job, co_load_input *input, const imp_reading **ret_reading,
+                                           sluice_error *err)
 {
     const uint64_t file = imp_file_hash(job, input->path);
     const imp_reading *reading = find_by_any_spelling(job, imp_without_type_prefix(input->type), file);
+    const bool is_first = input == (co_load_input *)(void *)job->inputs.data;
 
-    if (!reading || reading->file != file || input->dialect || input->is_exported || imp_is_pipe(input))
-        return NULL;
-    return strcmp(imp_implied_format(input), reading->format) == 0 ? reading : NULL;
+    *ret_reading = NULL;
+    if (!reading || input->dialect || input->is_exported || imp_is_pipe(input))
+        return SLUICE_OK;
+    bool is_version = reading->file == file && strcmp(imp_implied_format(input), reading->format) == 0;
+    if (!is_version && !input->format && !input->source && !has_dicts(input)) {
+        if (job->options.dialect.header_first_only && !is_first && strcmp(input[-1].type, input->type) == 0)
+            input->defaults = input[-1].defaults; /* it has no names to go by */
+        else
+            PF_TRY(imp_fit_reading(job, input, reading, &is_version, err));
+    }
+    if (is_version)
+        *ret_reading = reading;
+    return SLUICE_OK;
 }
 
 /* ---- its defaults ---- */
@@ -351,7 +364,7 @@ sluice_status imp_recall_inputs(imp_job *job, sluice_error *err)
     for (uint32_t i = 0; i < recall->input_count && recall->record.readings.count > 0 && applies_readings(job); i++) {
         recalled_input *recalled = &recall->inputs[i];
         if (job->as_loaded)
-            recalled->stored = find_reading_for_load(job, &inputs[i]);
+            PF_TRY(find_reading_for_load(job, &inputs[i], &recalled->stored, err));
         else
             PF_TRY(find_reading(job, &inputs[i], &recalled->stored, err));
         if (job->options.mode == CO_LOAD_UPSERT)
