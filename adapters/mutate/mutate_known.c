@@ -517,7 +517,7 @@ static sluice_status each_value(search *sought, const st_node *json, st_name_for
     if (name.doubt[0]) {
         mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "the name may mean the %s or the %s of a %s", name.doubt[0],
                   name.doubt[1], sought->scope->edges ? "relationship" : "node");
-        mut_hint(job, "give the property too, as in {\"%s\": ...}", name.doubt[0]);
+        mut_hint(job, "give the property too, as in {\"%s\": ...} or {\"%s\": ...}", name.doubt[0], name.doubt[1]);
     }
     if (status != SLUICE_CONSTRAINT_TYPE)
         return status;

@@ -241,7 +241,7 @@ static sluice_status find_by_value(name_search *search, st_name *name, sluice_er
         return SLUICE_OK;
     pf_fail_private(err, SLUICE_USAGE, "a name may mean several properties", "%.*s may mean the %s or the %s of a node",
                     SHOWN_BYTES, search->name, name->doubt[0], name->doubt[1]);
-    pf_hint(err, "give the property too, as in {\"%s\": ...}", name->doubt[0]);
+    pf_hint(err, "give the property too, as in {\"%s\": ...} or {\"%s\": ...}", name->doubt[0], name->doubt[1]);
     return SLUICE_USAGE;
 }
 

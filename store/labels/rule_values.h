@@ -83,10 +83,11 @@ typedef struct st_name {
     const st_scope *scope;
     const st_node *value;
     st_name_form form;
-    bool has_points;            /* a tag $point stands for a point as well as for a map */
-    const st_schema *grown;     /* optional: the schema with the columns that the write has added */
-    const uint8_t *given_kinds; /* optional, by rule: st_bare_kind_of its values, which overrides the columns unless 0 */
-    const char *respelled;      /* optional: the standard text of a bare value that is in its input's declared format */
+    bool has_points;        /* a tag $point stands for a point as well as for a map */
+    const st_schema *grown; /* optional: the schema with the columns that the write has added */
+    const uint8_t
+        *given_kinds;      /* optional, by rule: st_bare_kind_of its values, which overrides the columns unless 0 */
+    const char *respelled; /* optional: the standard text of a bare value that is in its input's declared format */
 
     bool is_found;      /* the caller has a node by now */
     bool is_understood; /* the name has the form of a declared key or a unique value */

@@ -278,7 +278,7 @@ class Points(ProgramTest):
         self.done("load", "G", ":P=first.jsonl")
         self.assertEqual(self.store_two_spellings("G", "load", "P=p.jsonl", "--tables", "--no-strict").code, 0)
         self.assertEqual(self.done("get", "G", ":P", json.dumps({"at": RESPELLED}), "--json").document["id"], 2)
-        self.mutate({"op": "assert", "node": ":P", "key": 2, "equals": {"at": RESPELLED}})
+        self.mutate({"op": "assert", "node": ":P", "key": {"id": 2}, "equals": {"at": RESPELLED}})
         self.clean("G")
 
     def test_two_unique_maps_cannot_become_one_point(self):

@@ -118,7 +118,8 @@ class BareValues(ProgramTest):
         self.assertEqual(self.ask("MATCH (a)-[:BOSS]->(b) RETURN [a.id, b.id]"), [[3, 1]])
 
     def test_the_kind_of_a_value_chooses_among_unique_properties(self) -> None:
-        self.constrained("CREATE (:P {id: 1, code: '1'}), (:P {id: 2, code: '7'}), (:P {id: 3, code: 'Nan'})", "id", "code")
+        coded = "CREATE (:P {id: 1, code: '1'}), (:P {id: 2, code: '7'}), (:P {id: 3, code: 'Nan'})"
+        self.constrained(coded, "id", "code")
         self.assertEqual([self.id_of(key) for key in (2, "7", 7, "Nan")], [2, 2, None, 3])
         self.assertEqual(self.connect("from,to\n1,2\n3,Nan\n"), [[1, 2], [3, 3]])
         self.assertIn("as in to.id", self.connect("from,to\n1,2\n1,7\n")[1])

@@ -345,14 +345,12 @@ static sluice_status refuse_doubt(const bind_search *search, bind_role end, cons
 {
     bind_state *binder = search->binder;
     const imp_bound_link *link = binder->input->table->bound_link;
+    const char *place = link ? "after the link's target" : "in the header row";
+    const char *owner = link ? link->labels[1] : word_of(end);
     char hint[sizeof binder->fault.hint];
 
-    if (link)
-        (void)snprintf(hint, sizeof hint, "give the property after the link's target, as in %s.%s", link->labels[1],
-                       search->doubt[0]);
-    else
-        (void)snprintf(hint, sizeof hint, "give the property in the header row, as in %s.%s", word_of(end),
-                       search->doubt[0]);
+    (void)snprintf(hint, sizeof hint, "give the property %s, as in %s.%s or %s.%s", place, owner, search->doubt[0],
+                   owner, search->doubt[1]);
     return BIND_REFUSE(binder, SLUICE_CONSTRAINT_ENDPOINT, hint, "column %s: %s may mean the %s or the %s of a node",
                        word_of(end), shown, search->doubt[0], search->doubt[1]);
 }
