@@ -7,6 +7,7 @@
  */
 #include "adapters/maintain/maintain_job.h"
 #include "coord/stages/commit_outcome.h"
+#include "store/read/reader.h"
 #include <stdlib.h>
 
 #define HEAD_TRIES 8u
@@ -18,18 +19,20 @@ typedef struct noted_size {
 
 static const co_input sizes_input = {.name = "sizes", .limit = CO_INPUTS_MAX}; /* only the job's owner reads it */
 
+/* Of the stored list, as `status` shows it. A reader's has fewer fragments. */
 static sluice_status measure(st_snapshot *snapshot, uint64_t table, co_maintain_size *ret_size, sluice_error *err)
 {
-    st_table_reader *reader = NULL;
+    st_table_list list = {0};
     *ret_size = (co_maintain_size){0};
     if (!st_schema_find_table(st_snapshot_view(snapshot)->schema, table))
         return SLUICE_OK;
-    PF_TRY(st_table_reader_get(snapshot, table, &reader, err));
-    const st_table_list *list = st_table_reader_list(reader);
-    ret_size->fragments = list->count;
-    for (uint32_t i = 0; i < list->count; i++)
-        ret_size->indexed += st_adjacency_is_named_with_far(&list->fragments[i].index.out);
-    return st_list_stored_bytes(list, &ret_size->bytes, err);
+    PF_TRY(st_table_materialise(snapshot->graph, snapshot->view, table, &list, err));
+    ret_size->fragments = list.count;
+    for (uint32_t i = 0; i < list.count; i++)
+        ret_size->indexed += st_adjacency_is_named_with_far(&list.fragments[i].index.out);
+    const sluice_status status = st_list_stored_bytes(&list, &ret_size->bytes, err);
+    st_table_list_free(&list);
+    return status;
 }
 
 /* ---- the leader ---- */

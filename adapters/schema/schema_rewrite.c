@@ -8,6 +8,7 @@
 #include "store/read/reader.h"
 #include "store/state/footprint.h"
 #include "store/state/list.h"
+#include "store/state/tail.h"
 #include "worker/maintain/compact.h"
 #include "worker/sink/sink.h"
 #include <inttypes.h>
@@ -17,6 +18,7 @@
 
 typedef struct part_source {
     char name[sizeof((st_fragment_info *)0)->name];
+    uint64_t origin;  /* store/state/tail.h */
     st_row_set *dead; /* its positions that the part lacks */
 } part_source;
 
@@ -84,17 +86,25 @@ static sluice_status subtract(const st_row_set *from, const st_row_set *less, st
     return less ? st_row_set_remove_set(*ret_set, less, err) : SLUICE_OK;
 }
 
-/* Finds the part's fragments in the list. It is of no use if one has left the list, or has got a row back. */
-static sluice_status locate(schema_part *part, const st_table_list *list, bool *ret_usable, sluice_error *err)
+static bool is_version_of(const st_fragment_info *fragment, const part_source *source)
+{
+    return source->origin ? st_tail_origin(fragment) == source->origin : strcmp(fragment->name, source->name) == 0;
+}
+
+/* Finds the part's fragments in the list. It is of no use if one has left the list, or has got a row back.
+ * *ret_grown: one is a tail that has gained rows. */
+static sluice_status locate(schema_part *part, const st_table_list *list, bool *ret_usable, bool *ret_grown,
+                            sluice_error *err)
 {
     uint32_t at = 0;
     for (uint32_t i = 0; i < part->count; i++) {
         st_row_set *revived = NULL;
-        while (at < list->count && strcmp(list->fragments[at].fragment.name, part->sources[i].name) != 0)
+        while (at < list->count && !is_version_of(&list->fragments[at].fragment, &part->sources[i]))
             at++;
         if (!(*ret_usable = at < list->count))
             return SLUICE_OK;
         part->fragments[i] = at;
+        *ret_grown |= strcmp(list->fragments[at].fragment.name, part->sources[i].name) != 0;
         sluice_status status = subtract(part->sources[i].dead, list->dead[at], &revived, err);
         *ret_usable = st_row_set_count(revived) == 0;
         st_row_set_free(revived);
@@ -127,14 +137,14 @@ static sluice_status drop_useless_parts(schema_rewrite *rewrite, st_snapshot *ba
         schema_part *part = &rewrite->parts[i];
         st_table_reader *reader = NULL;
         uint64_t dead = 0;
-        bool usable = false;
+        bool usable = false, grown = false;
         PF_TRY(st_table_reader_get(base, part->table, &reader, err));
-        PF_TRY(locate(part, &reader->list, &usable, err));
+        PF_TRY(locate(part, &reader->list, &usable, &grown, err));
         for (uint32_t k = 0; usable && k < part->count; k++)
             dead += reader->list.dead_count[part->fragments[k]];
         if (!usable || dead != part->dead)
             give_up_edges(rewrite, reader->schema, newer, st_schema_find_table(newer, part->table));
-        part->useless |= !usable || !schema_rewrites(base, plan, st_schema_find_table(newer, part->table));
+        part->useless |= !usable || grown || !schema_rewrites(base, plan, st_schema_find_table(newer, part->table));
         part->dead = dead;
     }
     for (uint32_t i = 0; i < rewrite->part_count; i++)
@@ -152,6 +162,7 @@ static sluice_status add_source(schema_part *part, const st_table_list *list, ui
     PF_TRY(PF_RESIZE(part->fragments, (size_t)part->count + 1, err));
     part_source *source = &part->sources[part->count];
     memcpy(source->name, list->fragments[fragment].fragment.name, sizeof source->name);
+    source->origin = st_tail_origin(&list->fragments[fragment].fragment);
     source->dead = NULL;
     part->dead += list->dead_count[fragment];
     part->fragments[part->count++] = fragment;
@@ -176,7 +187,8 @@ static sluice_status add_parts(schema_rewrite *rewrite, co_write *write, uint64_
         const uint64_t row_bytes = st_add_plain_bytes(&reader->list.fragments[i]);
         if (covered[i] || info->rows == reader->list.dead_count[i])
             continue;
-        if (rows + info->rows > PART_ROWS || bytes + row_bytes > PART_BYTES ||
+        const bool may_grow = info->attached && i + 1 == reader->list.count; /* then only its own part is lost */
+        if (may_grow || rows + info->rows > PART_ROWS || bytes + row_bytes > PART_BYTES ||
             rewrite->parts[rewrite->part_count - 1].count == SCHEMA_PART_FRAGMENTS) {
             PF_TRY(PF_APPEND(rewrite->parts, rewrite->part_count, err, (schema_part){.table = table}));
             rows = bytes = 0;

@@ -9,6 +9,7 @@
  */
 #include "store/diff/diff.h"
 #include "platform/check.h"
+#include "platform/number_map.h"
 #include "store/diff/touched.h"
 #include "store/read/cell.h"
 #include "store/read/semi_join.h"
@@ -16,6 +17,7 @@
 #include "store/schema/grow.h"
 #include "store/schema/pattern_ids.h"
 #include "store/schema/renames.h"
+#include "store/state/tail.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,7 +28,8 @@ typedef struct side {
     const st_type_def *type; /* NULL: the table is not there */
     st_table_reader *reader;
     uint32_t *by_name;     /* its fragments, sorted by file name */
-    uint32_t *counterpart; /* per fragment: the other side's of the same name, or NO_FRAGMENT */
+    uint32_t *counterpart; /* per fragment: the other side's of the same name or tail, or NO_FRAGMENT */
+    uint64_t *shared;      /* per fragment: how many of its first rows that one has too */
     bool *whole;           /* per fragment: all of its live rows are candidates */
     uint32_t columns[ST_RUN_COLUMNS_MAX], column_count; /* of the key; 0: row ids */
     const st_row_set *rows;                             /* places of its candidates */
@@ -84,6 +87,7 @@ static sluice_status open_side(side *side_, st_snapshot *snapshot, uint64_t tabl
     side_->whole = calloc((size_t)count + 1, sizeof *side_->whole);
     if (!side_->by_name || !side_->counterpart || !side_->whole)
         return pf_fail_memory(err);
+    PF_TRY(PF_NEW(side_->shared, count, err));
     for (uint32_t i = 0; i < count; i++) {
         side_->by_name[i] = i;
         side_->counterpart[i] = NO_FRAGMENT;
@@ -92,18 +96,56 @@ static sluice_status open_side(side *side_, st_snapshot *snapshot, uint64_t tabl
     return SLUICE_OK;
 }
 
+static void pair_fragments(side *a, uint32_t i, side *b, uint32_t j, uint64_t rows)
+{
+    a->counterpart[i] = j;
+    b->counterpart[j] = i;
+    a->shared[i] = b->shared[j] = rows;
+}
+
 static void match_fragments(side *a, side *b)
 {
     uint32_t i = 0, j = 0;
     while (i < st_table_reader_fragments(a->reader) && j < st_table_reader_fragments(b->reader)) {
         int order = strcmp(fragment_name(a, a->by_name[i]), fragment_name(b, b->by_name[j]));
-        if (order == 0) {
-            a->counterpart[a->by_name[i]] = b->by_name[j];
-            b->counterpart[b->by_name[j]] = a->by_name[i];
-        }
+        if (order == 0)
+            pair_fragments(a, a->by_name[i], b, b->by_name[j], a->reader->list.fragments[a->by_name[i]].fragment.rows);
         i += order <= 0;
         j += order >= 0;
     }
+}
+
+/* 0 for a file, and for a fragment whose candidates are settled. */
+static uint64_t lone_origin(const side *side_, uint32_t fragment)
+{
+    if (side_->counterpart[fragment] != NO_FRAGMENT || side_->whole[fragment])
+        return 0;
+    return st_tail_origin(&side_->reader->list.fragments[fragment].fragment);
+}
+
+/* Pairs the versions of a tail, which has grown on one side or on both. */
+static sluice_status match_tails(side *a, side *b, sluice_error *err)
+{
+    const st_table_list *ours = &a->reader->list, *theirs = &b->reader->list;
+    pf_number_map origins = {0};
+    sluice_status status = SLUICE_OK;
+    for (uint32_t j = theirs->count; j-- > 0;) {
+        const uint64_t origin = lone_origin(b, j);
+        if (origin && pf_number_map_find(&origins, origin) == PF_NO_POSITION)
+            PF_GOTO(status, done, pf_number_map_add(&origins, origin, j, err));
+    }
+    for (uint32_t i = ours->count; i-- > 0;) {
+        const uint64_t origin = lone_origin(a, i);
+        const size_t j = origin ? pf_number_map_find(&origins, origin) : PF_NO_POSITION;
+        uint64_t rows = 0;
+        if (j != PF_NO_POSITION && b->counterpart[j] == NO_FRAGMENT)
+            PF_GOTO(status, done, st_tail_shared_rows(&ours->fragments[i], &theirs->fragments[j], &rows, err));
+        if (rows > 0)
+            pair_fragments(a, i, b, (uint32_t)j, rows);
+    }
+done:
+    pf_number_map_free(&origins);
+    return status;
 }
 
 static sluice_status match_properties(diff *diff_, sluice_error *err)
@@ -160,6 +202,17 @@ static uint64_t count_unshared(const side *here)
     return rows;
 }
 
+/* Of a fragment with a counterpart: the shared rows that are dead there, and the rows after those. */
+static sluice_status add_unshared(const side *here, const side *there, uint32_t fragment, st_row_set *positions,
+                                  sluice_error *err)
+{
+    const st_row_set *dead = there->reader->list.dead[here->counterpart[fragment]];
+    const uint64_t shared = here->shared[fragment], rows = here->reader->list.fragments[fragment].fragment.rows;
+    if (dead)
+        PF_TRY(st_row_set_add_shifted(positions, dead, 0, shared, err));
+    return shared < rows ? st_row_set_add_range(positions, shared, rows - shared, err) : SLUICE_OK;
+}
+
 static sluice_status add_candidates(side *here, const side *there, uint32_t fragment, const st_row_set *touched,
                                     sluice_error *err)
 {
@@ -167,12 +220,13 @@ static sluice_status add_candidates(side *here, const side *there, uint32_t frag
     uint32_t twin = here->whole[fragment] ? NO_FRAGMENT : here->counterpart[fragment];
     st_row_set *positions = NULL;
     sluice_status status;
-    if (twin != NO_FRAGMENT && (there->reader->list.dead_count[twin] == 0 ||
-                                st_row_set_equal(there->reader->list.dead[twin], list->dead[fragment])))
+    const bool is_all_shared = twin != NO_FRAGMENT && here->shared[fragment] == list->fragments[fragment].fragment.rows;
+    if (is_all_shared && (there->reader->list.dead_count[twin] == 0 ||
+                          st_row_set_equal(there->reader->list.dead[twin], list->dead[fragment])))
         return SLUICE_OK;
     PF_TRY(st_row_set_new(&positions, err));
     if (twin != NO_FRAGMENT)
-        status = st_row_set_add_set(positions, there->reader->list.dead[twin], err);
+        status = add_unshared(here, there, fragment, positions, err);
     else if (touched && !here->whole[fragment])
         status = st_reader_positions(here->reader, fragment, touched, positions, err);
     else
@@ -216,6 +270,8 @@ static sluice_status find_candidates(diff *diff_, uint64_t table, sluice_error *
     uint64_t generations = unshared ? 0 : generations_worth_reading(diff_);
     st_row_set *touched =
         generations > 0 ? st_touched_rows(diff_->from.snapshot, diff_->to.snapshot, table, generations) : NULL;
+    if (!touched && diff_->from.type && diff_->to.type)
+        PF_TRY(match_tails(&diff_->from, &diff_->to, err));
     sluice_status status = find_side(&diff_->from, &diff_->to, touched, err);
     if (status == SLUICE_OK)
         status = find_side(&diff_->to, &diff_->from, touched, err);
@@ -427,6 +483,7 @@ static void free_side(side *side_)
 {
     free(side_->by_name);
     free(side_->counterpart);
+    free(side_->shared);
     free(side_->whole);
     free(side_->lone.items);
     st_row_set_free(side_->own_rows);

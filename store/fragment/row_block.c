@@ -13,6 +13,7 @@
 #define SPEC_BYTES  5u    /* at least */
 #define NAME_BYTES  1024u /* above any name's limit */
 #define USUAL_BYTES 256u
+#define COLUMN_HEAD 32u /* at most, of a column's two numbers and its padding */
 
 static size_t padding(size_t length)
 {
@@ -70,6 +71,21 @@ static void write_column(st_binary_writer *out, const st_column *column, uint64_
         write_column(out, &column->children[i], rows);
 }
 
+/* At least the bytes that write_column takes for them, so that a block is allocated once. */
+static size_t columns_size(const st_column *columns, uint32_t count, uint64_t rows)
+{
+    size_t size = 0;
+    for (const st_column *column = columns; column < columns + count; column++) {
+        const uint64_t data = st_type_has_offsets(column->type) ? (uint64_t)column->offsets[rows] : 0;
+        uint64_t lengths[3];
+        (void)buffer_lengths(column->type, rows, column->nulls, data, lengths);
+        size += COLUMN_HEAD + (size_t)(lengths[0] + lengths[1] + lengths[2]);
+        if (column->child_count > 0)
+            size += columns_size(column->children, column->child_count, rows);
+    }
+    return size;
+}
+
 /* Completes a block after its head, and moves it into `info`. */
 static sluice_status finish_block(st_binary_writer *out, const st_column *columns, uint32_t count,
                                   st_fragment_info *info, sluice_error *err)
@@ -98,9 +114,10 @@ sluice_status st_block_encode(const st_block_schema *schema, const st_column *co
 {
     const pf_buffer *head = &schema->heads[info->explicit_ids];
     st_binary_writer out = {.buffer = &(pf_buffer){0}};
-    (void)st_write_room(&out, USUAL_BYTES);
+    const uint32_t count = schema->count + 2 * info->explicit_ids;
+    (void)st_write_room(&out, info->rows > 1 ? head->length + columns_size(columns, count, info->rows) : USUAL_BYTES);
     st_write_bytes(&out, head->data, head->length);
-    return finish_block(&out, columns, schema->count + 2 * info->explicit_ids, info, err);
+    return finish_block(&out, columns, count, info, err);
 }
 
 /* ---- reading ---- */

@@ -6,13 +6,16 @@
 #include "platform/array.h"
 #include "platform/check.h"
 #include "platform/join.h"
+#include "store/fragment/key.h"
 #include "store/fragment/row_block.h"
 #include "store/state/codec.h"
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define NAME_PREFIX   "tail-"
-#define ORIGIN_DIGITS 16u /* of the first block's digest, which follow the prefix */
+#define ORIGIN_DIGITS 16u /* hexadecimal ones, which follow the prefix */
 
 struct st_tail {
     st_column_spec *specs; /* as the first block has them */
@@ -27,7 +30,7 @@ struct st_tail {
     bool is_inserted;  /* the first block had no explicit ids */
     uint64_t bytes;    /* by size_in_tail */
     pf_xxh128 digest;  /* of the blocks' identities */
-    char origin[PF_XXH128_TEXT];
+    char origin[ORIGIN_DIGITS + 1];
 };
 
 /* ---- the columns ---- */
@@ -103,26 +106,42 @@ static uint64_t size_in_tail(const st_fragment_info *block)
     return block->explicit_ids ? values : values + block->rows * (sizeof(uint64_t) + sizeof(pf_id));
 }
 
+/* `columns` is a view of the block. */
+static uint64_t id_at(const st_tail *tail, const st_edit_add *add, const st_column *columns, uint64_t row)
+{
+    if (!add->fragment.explicit_ids)
+        return add->first_row + row;
+    return ((const uint64_t *)columns[tail->schema.count].values)[row];
+}
+
+static const pf_id *commit_at(const st_tail *tail, const st_edit_add *add, const st_column *columns, uint64_t row)
+{
+    if (!add->fragment.explicit_ids)
+        return &add->commit;
+    const pf_id *stored = (const pf_id *)columns[tail->schema.count + 1].values + row;
+    return pf_id_is_nil(stored) ? &add->commit : stored;
+}
+
 static sluice_status append_ids(st_tail *tail, const st_edit_add *add, const st_column *columns, sluice_error *err)
 {
     const uint32_t count = tail->schema.count;
-    const uint64_t *ids = add->fragment.explicit_ids ? columns[count].values : NULL;
-    const pf_id *commits = add->fragment.explicit_ids ? columns[count + 1].values : NULL;
     for (uint64_t row = 0; row < add->fragment.rows; row++) {
-        const pf_id *commit = commits && !pf_id_is_nil(&commits[row]) ? &commits[row] : &add->commit;
-        PF_TRY(st_append_u64(tail->builders[count], ids ? ids[row] : add->first_row + row, err));
-        PF_TRY(st_append_values(tail->builders[count + 1], commit, 1, err));
+        PF_TRY(st_append_u64(tail->builders[count], id_at(tail, add, columns, row), err));
+        PF_TRY(st_append_values(tail->builders[count + 1], commit_at(tail, add, columns, row), 1, err));
     }
     return SLUICE_OK;
 }
 
 static sluice_status append_block(st_tail *tail, const st_edit_add *add, const st_column *columns, sluice_error *err)
 {
-    const pf_xxh128 identity[] = {tail->digest,
-                                  pf_xxh128_of(add->fragment.name, strlen(add->fragment.name)),
-                                  pf_xxh128_of(&add->commit, sizeof add->commit),
-                                  {add->low, add->fragment.rows}};
-    tail->digest = pf_xxh128_of(identity, sizeof identity);
+    const struct {
+        pf_xxh128 before;
+        pf_id commit;
+        uint64_t name, low, rows;
+    } identity = {tail->digest, add->commit, pf_xxh64_of(add->fragment.name, strlen(add->fragment.name)), add->low,
+                  add->fragment.rows};
+    static_assert(sizeof identity == 56, "it has no padding");
+    tail->digest = pf_xxh128_of(&identity, sizeof identity);
     tail->bytes += size_in_tail(&add->fragment);
     tail->is_encoded = false;
     for (uint32_t i = 0; i < tail->schema.count; i++)
@@ -140,10 +159,9 @@ static sluice_status begin_tail(st_tail *tail, const st_table_list *list, uint32
     tail->is_inserted = !list->fragments[fragment].fragment.explicit_ids;
     tail->bytes = 0;
     tail->digest = (pf_xxh128){0};
-    PF_TRY(append_block(tail, &list->fragments[fragment], tail->views[0], err));
-    pf_xxh128_text(tail->digest, tail->origin);
-    tail->origin[ORIGIN_DIGITS] = '\0';
-    return SLUICE_OK;
+    (void)snprintf(tail->origin, sizeof tail->origin, "%016" PRIx64,
+                   st_tail_origin(&list->fragments[fragment].fragment));
+    return append_block(tail, &list->fragments[fragment], tail->views[0], err);
 }
 
 /* Gives the tail's fragment its content and its name. */
@@ -161,17 +179,50 @@ static sluice_status encode_tail(st_tail *tail, st_table_list *list, sluice_erro
     (void)PF_JOIN(info.name, sizeof info.name, NAME_PREFIX, tail->origin, "-", digest, ".arrow");
     PF_TRY(st_block_encode(&tail->schema, tail->views[0], &info, err));
     st_add_free(add);
-    *add = (st_edit_add){.fragment = info, .low = add->low, .high = add->high};
+    *add = (st_edit_add){.fragment = info, .commit = add->commit, .low = add->low, .high = add->high};
     tail->is_encoded = true;
     return SLUICE_OK;
 }
 
+/* ---- versions of a tail ---- */
+
+/* It is a hash of the first block's name. */
 uint64_t st_tail_origin(const st_fragment_info *fragment)
 {
-    const size_t prefix = strlen(NAME_PREFIX);
-    if (!fragment->attached || strncmp(fragment->name, NAME_PREFIX, prefix) != 0)
+    if (!fragment->attached)
         return 0;
-    return pf_xxh64_of(fragment->name, prefix + ORIGIN_DIGITS);
+    if (strncmp(fragment->name, NAME_PREFIX, strlen(NAME_PREFIX)) == 0)
+        return strtoull(fragment->name + strlen(NAME_PREFIX), NULL, 16) | 1;
+    return pf_xxh64_of(fragment->name, strlen(fragment->name)) | 1;
+}
+
+static bool are_cells_equal(const st_column *a, const st_column *b, uint32_t count, uint64_t row)
+{
+    for (uint32_t i = 0; i < count; i++)
+        if (!st_value_same(&a[i], row, &b[i], row))
+            return false;
+    return true;
+}
+
+static bool is_row_shared(const st_tail *tail, const st_edit_add *a, const st_edit_add *b, uint64_t row)
+{
+    const st_column *left = tail->views[0], *right = tail->views[1];
+    return id_at(tail, a, left, row) == id_at(tail, b, right, row) &&
+           pf_id_equal(commit_at(tail, a, left, row), commit_at(tail, b, right, row)) &&
+           are_cells_equal(left, right, tail->schema.count, row);
+}
+
+sluice_status st_tail_shared_rows(const st_edit_add *a, const st_edit_add *b, uint64_t *ret_rows, sluice_error *err)
+{
+    st_tail *tail = NULL;
+    *ret_rows = 0;
+    if (is_row_block(a) && is_row_block(b))
+        PF_TRY(take_columns_of(&tail, &a->fragment, err));
+    if (tail && view_block(tail, a, tail->views[0]) && view_block(tail, b, tail->views[1]))
+        while (*ret_rows < a->fragment.rows && *ret_rows < b->fragment.rows && is_row_shared(tail, a, b, *ret_rows))
+            ++*ret_rows;
+    st_tail_free(tail);
+    return SLUICE_OK;
 }
 
 /* ---- the list ---- */
@@ -211,7 +262,7 @@ static sluice_status absorb_entry(st_table_list *list, uint32_t from, uint32_t t
     return SLUICE_OK;
 }
 
-/* A search by row id opens every fragment whose range has the id. The ranges of inserted rows never overlap, whereas an updated
+/* A search by row id opens every fragment whose range has the id. The ranges of inserted rows seldom overlap, whereas an updated
  * row would stretch one over most of the table. */
 static bool may_follow(const st_edit_add *last, bool is_inserted, const st_edit_add *next)
 {

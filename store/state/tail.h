@@ -3,7 +3,7 @@
  *
  * Each small commit adds a row block to the table's list, and thousands may follow each other before they are compacted. A scan
  * would pay for a fragment with every row. So a reader joins a row block to the one before it, and the result takes the place of
- * both in its list. That has explicit ids and commits, like the fragment that compaction makes, and is never stored.
+ * both in its list. That has explicit ids and commits, like the fragment that compaction makes. The stored list does not change.
  *
  * A tail ends at ST_TAIL_BYTES, at a block with other columns, and at an updated row, since ids must ascend in a fragment.
  *
@@ -11,7 +11,8 @@
  *   1. Only the last fragment of a list grows, and only between two snapshots. Its rows keep their positions.
  *   2. The result depends on the stored list alone, and not on the steps in which it was joined. So all readers of a
  *      snapshot number their fragments alike, in any process and under any schema.
- *   3. Fragments of one name have the same rows, so a tail gets a new name when it grows.
+ *   3. Fragments of one name have the same rows, so a tail gets a new name when it grows. Whoever compares two lists by
+ *      name finds its earlier version with st_tail_origin.
  */
 #ifndef STORE_STATE_TAIL_H
 #define STORE_STATE_TAIL_H
@@ -30,8 +31,11 @@ void st_tail_free(st_tail *tail); /* NULL allowed */
 /* st_table_materialise with tails, for a list that will not be extended. */
 sluice_status st_table_list_with_tails(st_graph *graph, const st_view *view, uint64_t table, st_table_list *ret_list,
                                        sluice_error *err);
-/* A number that stays the same while a tail grows. It is 0 for any other fragment. */
+/* A number that an attached fragment keeps while it grows. It is 0 for a file. */
 uint64_t st_tail_origin(const st_fragment_info *fragment);
+/* The number of leading rows that two attached fragments have in common, with their ids, commits and values. It is 0 unless both
+ * are intact row blocks with the same columns. */
+sluice_status st_tail_shared_rows(const st_edit_add *a, const st_edit_add *b, uint64_t *ret_rows, sluice_error *err);
 
 typedef struct st_list_cursor { /* the first row of a growing list that an index lacks; it starts zeroed */
     uint32_t fragment;

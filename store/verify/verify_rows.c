@@ -36,8 +36,13 @@ typedef struct column_check {
 
 static void fragment_path(const st_table_reader *reader, uint64_t place, char ret_path[160])
 {
-    (void)snprintf(ret_path, 160, "tables/%" PRIu64 "/fragments/%s", reader->table,
-                   reader->list.fragments[place >> 32].fragment.name);
+    const st_edit_add *add = &reader->list.fragments[place >> 32];
+    char commit[PF_ID_TEXT];
+    pf_id_text(&add->commit, commit);
+    if (add->fragment.attached) /* it has no file, and the name of a tail is made up */
+        (void)snprintf(ret_path, 160, "tables/%" PRIu64 "/(in the log from commit %s on)", reader->table, commit);
+    else
+        (void)snprintf(ret_path, 160, "tables/%" PRIu64 "/fragments/%s", reader->table, add->fragment.name);
 }
 
 static sluice_status report_more(const column_check *check, const char *kind, sluice_error *err)

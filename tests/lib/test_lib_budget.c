@@ -189,7 +189,7 @@ static const struct operation {
     {"lookup by sluice_rows_get", open_rows, get_row, {3238, 0, 0}},
     {"lookup by sluice_get", get_json, get_json, {8523, 0, 9}},
     {"commit after a pause", close_rows, commit_after_pause, {0, 32, 44}},
-    {"commit of a busy handle", become_busy, commit_once, {59229, 9, 43}},
+    {"commit of a busy handle", become_busy, commit_once, {64038, 9, 43}},
     {"stream of commits", commit_once, commit_stream, {0, 12346, 59949}},
 };
 #define OPERATIONS (sizeof operations / sizeof *operations)

@@ -3,6 +3,7 @@
  * afterwards, and finds the same rows in them as a model.
  */
 #include "mutate_fixture.h"
+#include "store/diff/diff.h"
 #include "store/read/memos.h"
 #include "store/read/reader.h"
 #include "store/state/tail.h"
@@ -198,6 +199,28 @@ static void an_open_snapshot_keeps_its_length(void **state)
     st_snapshot_close(snapshot);
 }
 
+static void a_diff_reads_only_the_rows_that_a_tail_has_gained_or_lost(void **state)
+{
+    model *m = *state;
+    sluice_error err = {0};
+    for (put(m, m->next_key++, 7, 3); m->next_key < 8; m->next_key++) {
+        st_snapshot *before = NULL, *after = NULL;
+        st_diff_rows rows = {0};
+        const bool erases = m->next_key % 3 == 0;
+        const uint64_t table = open_reader(m->graph, &before)->table;
+        put(m, m->next_key, 7, 3);
+        if (erases)
+            erase(m, m->next_key - 2);
+        (void)open_reader(m->graph, &after);
+        ASSERT_OK(st_diff_candidates(before, after, table, &rows, &err));
+        assert_int_equal(st_row_set_count(rows.from), erases);
+        assert_int_equal(st_row_set_count(rows.to), 1);
+        st_diff_rows_free(&rows);
+        st_snapshot_close(before);
+        st_snapshot_close(after);
+    }
+}
+
 static void random_commits_leave_the_same_list_in_every_handle(void **state)
 {
     model *m = *state;
@@ -223,6 +246,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(inserted_rows_are_one_fragment, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_full_tail_is_followed_by_another, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_open_snapshot_keeps_its_length, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_diff_reads_only_the_rows_that_a_tail_has_gained_or_lost, set_up, tear_down),
         cmocka_unit_test_setup_teardown(random_commits_leave_the_same_list_in_every_handle, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
