@@ -3,7 +3,7 @@
  *
  * A writer that has met contention joins its branch's queue (coord/queue/queue.h). One writer at a time is the leader;
  * the others, its members, post their requests as text and sleep. The leader takes them through stages B to G along
- * with its own write, each as a commit of its own in one generation. Members therefore never follow the log, which
+ * with its own write, each as a commit of its own in one generation. Members therefore seldom follow the log, which
  * costs more than planning does. A short lease keeps a busy leader, whose caches are warm, in place.
  *
  * Invariants:
@@ -71,8 +71,8 @@ typedef struct co_guest {    /* a member's write, in the leader */
     uint64_t token, since;
     bool shares_context;
     bool is_busy;                /* its offer is delegated */
-    co_chore chore;              /* for its reply, */
-    co_encoding_advice encoding; /* and this if encoded plans are wanted */
+    co_chore chore;              /* for its reply */
+    co_encoding_advice encoding; /* for its reply, if the leader asks for plans */
     bool voidable;               /* its epoch */
     bool blocked;                /* by a reservation */
     struct co_guest *next_spare;

@@ -20,6 +20,12 @@ bool co_encoding_pays(co_encoder *encoder, uint32_t guests)
     return pf_test_switch("SLUICE_TEST_ENCODED_PLANS", pays || SLUICE_FAILPOINTS) != 0;
 }
 
+static void forget_schema(co_encoder *encoder)
+{
+    st_view_free(encoder->empty);
+    encoder->empty = NULL;
+}
+
 static sluice_status read_schema(co_encoder *encoder, const co_run *run, sluice_error *err)
 {
     st_snapshot *head = NULL;
@@ -61,10 +67,16 @@ void co_encoder_encode(co_encoder *encoder, const co_run *run)
         encoder->pause--;
         return;
     }
-    if (encode(encoder, run, NULL) == SLUICE_OK)
+    if (encode(encoder, run, NULL) == SLUICE_OK) {
+        encoder->failures = 0;
         return;
+    }
     encoder->plan.length = 0;
     encoder->pause = PAUSE_OFFERS;
+    /* The schema may have grown. Reading it follows the log, so a member that only updates does that ever more rarely. */
+    encoder->failures++;
+    if ((encoder->failures & (encoder->failures - 1)) == 0)
+        forget_schema(encoder);
 }
 
 void co_encoder_advise(co_encoder *encoder, co_encoding_advice advice)
@@ -72,10 +84,8 @@ void co_encoder_advise(co_encoder *encoder, co_encoding_advice advice)
     encoder->is_wanted = advice != CO_ENCODING_UNWANTED;
     if (advice == CO_ENCODING_REFUTED)
         encoder->pause = PAUSE_OFFERS;
-    if (advice == CO_ENCODING_OUTDATED) {
-        st_view_free(encoder->empty);
-        encoder->empty = NULL;
-    }
+    if (advice == CO_ENCODING_OUTDATED)
+        forget_schema(encoder);
 }
 
 void co_encoder_free(co_encoder *encoder)

@@ -19,8 +19,9 @@ typedef enum co_encoding_advice { /* of a reply, for the member's next offers */
 typedef struct co_encoder { /* kept with the handle; it starts zeroed */
     unsigned processors;    /* 0: not counted yet */
     bool is_wanted;
-    uint32_t pause; /* offers that go without a plan, after one that could not have any */
-    st_view *empty; /* with the schema, as last seen; NULL: it has to be read */
+    uint32_t pause;    /* offers that go without a plan, after one whose plan failed or was refuted */
+    uint32_t failures; /* of plans, in a row */
+    st_view *empty;    /* with the schema, as last seen; NULL: it has to be read */
     pf_arena arena;
     pf_buffer plan; /* of the current offer; empty: none */
 } co_encoder;

@@ -49,10 +49,20 @@ static sluice_status test_read(st_snapshot *base, const co_read *read, bool *ret
 
 /* ---- encoding ---- */
 
+/* Explicit ids come with the id of the commit, which only the leader knows. */
+static bool has_explicit_ids(const st_delta *delta)
+{
+    for (uint32_t i = 0; i < delta->edit_count; i++)
+        for (uint32_t k = 0; k < delta->edits[i].edit.add_count; k++)
+            if (delta->edits[i].edit.adds[k].fragment.explicit_ids)
+                return true;
+    return false;
+}
+
 static bool is_encodable(const co_write *write)
 {
     const st_delta *delta = &write->delta;
-    if (!delta->in_rows || delta->edit_count == 0 || delta->commit.updated > 0 || delta->commit.deleted > 0)
+    if (!delta->in_rows || delta->edit_count == 0 || delta->commit.deleted > 0 || has_explicit_ids(delta))
         return false;
     if (st_delta_changes_schema(delta) || delta->trailer.length > 0 || write->note.length > 0 ||
         write->reads.reads_head)
@@ -140,7 +150,7 @@ static sluice_status read_reads(st_binary_reader *in, const st_schema *schema, c
             return status;
         }
     }
-    return SLUICE_OK;
+    return in->failed ? fail_malformed(err) : SLUICE_OK;
 }
 
 static sluice_status read_gates(st_binary_reader *in, co_write *write, sluice_error *err)
