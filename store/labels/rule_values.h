@@ -85,14 +85,14 @@ typedef struct st_name {
     st_name_form form;
     bool has_points;        /* a tag $point stands for a point as well as for a map */
     const st_schema *grown; /* optional: the schema with the columns that the write has added */
-    const uint8_t
-        *given_kinds;      /* optional, by rule: st_bare_kind_of its values, which overrides the columns unless 0 */
-    const char *respelled; /* optional: the standard text of a bare value that is in its input's declared format */
+    const char *respelled;  /* optional: the standard text of a bare value that is in its input's declared format */
+    /* Optional, by rule: st_bare_kind_of the values that the write gives. Unless that is 0, it overrides the columns. */
+    const uint8_t *given_kinds;
 
     bool is_found;      /* the caller has a node by now */
     bool is_understood; /* the name has the form of a declared key or a unique value */
-    const char *doubt
-        [2]; /* if set, the caller must refuse the name, which may mean either property. A node has it in the second */
+    /* If set, the caller must refuse the name, which may mean either property. A node has it in the second. */
+    const char *doubt[2];
 } st_name;
 
 /* May the name be sought among the keys of this type, which is in the scope? */
