@@ -33,6 +33,8 @@ class LostValues(ProgramTest):
         self.assertEqual(self.column("at")[1], "{latitude:2,longitude:1}")
         again = self.done("import", "G", "P.csv", "--mode", "sync")
         self.assertIn("nothing to do", again.out + again.err)
+        self.write("Q.csv", 'id,at:point{crs:NAD83}\n1,"{x:1,y:2}"\n')
+        self.assertIn("a crs that is unknown", self.refused(4, "import", "G", "Q.csv").err)
 
     def test_plain_numbers_of_any_format_do_not_join_percentages(self) -> None:
         self.write("P.csv", "id,rate\n1,12.5%\n2,50.5%\n")

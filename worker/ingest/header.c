@@ -238,6 +238,8 @@ const char *wk_heading_style(wk_heading heading, st_type type, wk_target *target
         } else if (text_is(&key, "unit")) {
             if (!take_unit(&target->spelling, &value))
                 return "has a unit that is empty, has over 7 bytes, or has a digit, a point or a sign";
+        } else if (text_is_caseless(&key, "crs") || text_is_caseless(&key, "srid")) { /* see take_style */
+            return "has a crs that is unknown, has other options beside it, or is for a property that is not text";
         } else if (!text_is_caseless(&key, "label") && !text_is_caseless(&key, "id-type")) /* the schema has both */
             return "has an option other than timezone, format, epoch, decimal, thousands, unit, null, separator, "
                    "label, id-type and empty:null";
