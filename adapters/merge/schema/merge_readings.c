@@ -84,7 +84,7 @@ done:
 /* A format that was found has only options, while a stated one also has the type, which the schemas have in common. */
 static const char *find_options(const cJSON *kind)
 {
-    const char *options = kind ? strchr(kind->valuestring, '{') : NULL;
+    const char *options = cJSON_IsString(kind) ? strchr(kind->valuestring, '{') : NULL;
 
     return options ? options : "{}";
 }
