@@ -36,8 +36,8 @@ class Infer(ProgramTest):
             (["", ""], "string?"), (["x"], "string"), (["1", '""', "NA"], "int64?"), (["null"], "string"), (["1e400"], "string"),
         ]:
             text = "k,v\n" + "".join("x,%s\n" % ('"%s"' % v if "," in v else v) for v in values)
-            self.assertEqual(self.types(text, "a.csv", "--header", "each")["v"], want, values)
-        self.assertEqual(self.types("k,v\n", "b.csv", "--header", "each"), {"k": "string", "v": "string"})
+            self.assertEqual(self.types(text)["v"], want, values)
+        self.assertEqual(self.types("k,v\n", "b.csv"), {"k": "string", "v": "string"})
         self.assertEqual(self.types("k;v\n1;NA\n", "b.csv", "--delimiter", ";", "--null", "NA"), {"k": "int64", "v": "string?"})
         self.assertEqual(self.types("1\t2\n", "b.tsv", "--no-header", "--columns", "x,y"), {"x": "int64", "y": "int64"})
         self.assertEqual(self.types("1\t2\n", "b.tsv", "--no-header"), {"column1": "int64", "column2": "int64"})
@@ -198,7 +198,7 @@ class Infer(ProgramTest):
             self.assertIn(words, said.err)
             self.assertIs(said.error["committed"], False)
         self.write("a.csv", ",".join("c%d" % i for i in range(4097)) + "\n")
-        said = self.refused(10, "load", "none", "--infer", "T=a.csv", "--header", "each")
+        said = self.refused(10, "load", "none", "--infer", "T=a.csv")
         self.assertIn('a.csv:1: column "c4096" exceeds the property limit', said.err)
         self.write("a.jsonl", "".join('{"n%d": 1}\n' % i for i in range(9000)))
         self.assertIn("a.jsonl: a type has more than 8192 columns", self.refused(10, "load", "none", "--infer", "T=a.jsonl").err)

@@ -370,13 +370,15 @@ static imp_first_row weigh_signs(const evidence *e, const imp_table *table, row_
     return e->usual_second > 0 ? IMP_ROW_MAY_BE_TITLE : IMP_ROW_DOUBTFUL;
 }
 
-sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, imp_first_row *ret_verdict,
-                                  sluice_error *err)
+/* *ret_lacks_signs: the verdict is a doubt only because nothing speaks for a header or against it. */
+static sluice_status judge_row(imp_job *job, imp_table *table, uint32_t set, imp_first_row *ret_verdict,
+                               bool *ret_lacks_signs, sluice_error *err)
 {
     evidence e = {job, set, .count = table->count < COLUMNS_SEEN ? table->count : COLUMNS_SEEN};
     const char *first = table->columns[0].heading;
 
     *ret_verdict = IMP_ROW_HEADER;
+    *ret_lacks_signs = false;
     if (wk_is_one_of(first, strlen(first), "id ~id :ID") || imp_names_columns(job, table))
         return SLUICE_OK;
     const uint64_t limit = table->count > TRIPLE_COLUMNS && imp_has_usual_name(job, table) ? FEW_ROWS : SAMPLE_ROWS;
@@ -402,7 +404,16 @@ sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, 
             PF_TRY(weigh_text(&e, table, i, &signs, err));
     }
     *ret_verdict = weigh_signs(&e, table, signs);
+    *ret_lacks_signs = *ret_verdict != IMP_ROW_HEADER && !signs.is_like_data && !has_equal_cells(&e, table);
     return SLUICE_OK;
+}
+
+sluice_status imp_judge_first_row(imp_job *job, imp_table *table, uint32_t set, imp_first_row *ret_verdict,
+                                  sluice_error *err)
+{
+    bool lacks_signs;
+
+    return judge_row(job, table, set, ret_verdict, &lacks_signs, err);
 }
 
 /* ---- the first row of a load ---- */
@@ -482,15 +493,18 @@ static sluice_status note_spellings(void *context, imp_table *table, sluice_erro
     return SLUICE_OK;
 }
 
-/* Has the first row only identifiers, above a column that has none? */
-static sluice_status has_only_identifiers(imp_job *job, imp_table *table, bool *ret_has, sluice_error *err)
+static bool has_only_identifiers(const imp_table *table)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (!is_identifier(imp_heading_of(table, i).name))
+            return false;
+    return true;
+}
+
+static sluice_status has_column_without_identifiers(imp_job *job, imp_table *table, bool *ret_has, sluice_error *err)
 {
     spellings s = {0};
 
-    *ret_has = false;
-    for (uint32_t i = 0; i < table->count; i++)
-        if (!is_identifier(imp_heading_of(table, i).name))
-            return SLUICE_OK;
     PF_TRY(imp_scan_run(&(imp_scan){job, table, SAMPLE_ROWS, note_spellings, &s, .with_malformed = true}, err));
     *ret_has = (s.with_other & ~s.with_identifier) != 0;
     return SLUICE_OK;
@@ -498,7 +512,7 @@ static sluice_status has_only_identifiers(imp_job *job, imp_table *table, bool *
 
 sluice_status imp_judge_loaded_row(imp_job *job, imp_table *table, imp_first_row *ret_verdict, sluice_error *err)
 {
-    bool is_header = false;
+    bool is_header = false, lacks_signs;
 
     *ret_verdict = IMP_ROW_HEADER;
     if (table->count == 0 || has_known_names(job, table) ||
@@ -506,11 +520,14 @@ sluice_status imp_judge_loaded_row(imp_job *job, imp_table *table, imp_first_row
         return SLUICE_OK;
     const uint32_t unused = job->sets + 1;
     job->sets += 2;
-    PF_TRY(imp_judge_first_row(job, table, unused, ret_verdict, err));
-    if (*ret_verdict == IMP_ROW_MAY_BE_TITLE && imp_has_usual_name(job, table))
+    PF_TRY(judge_row(job, table, unused, ret_verdict, &lacks_signs, err));
+    if (*ret_verdict == IMP_ROW_MAY_BE_TITLE && imp_has_usual_name(job, table)) {
         is_header = true;
-    else if (*ret_verdict != IMP_ROW_HEADER)
-        PF_TRY(has_only_identifiers(job, table, &is_header, err));
+    } else if (*ret_verdict != IMP_ROW_HEADER && has_only_identifiers(table)) {
+        is_header = lacks_signs;
+        if (!is_header) /* such a column outweighs a sign of data */
+            PF_TRY(has_column_without_identifiers(job, table, &is_header, err));
+    }
     if (is_header)
         *ret_verdict = IMP_ROW_HEADER;
     return SLUICE_OK;
