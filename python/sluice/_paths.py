@@ -75,10 +75,13 @@ class File:
 
     def marked(self, planned: bool) -> str:
         """The path with which it gets the same partitions when it is named alone (ops/input/formats/partitions.c)."""
-        own = ".parquet" in self.name or self.name.endswith(".pq")
-        own |= planned and not self.name.endswith((".arrow", ".arrows", ".feather", ".ipc"))
-        first = re.compile(r"(?<![^/])[^/=]+=[^/]*/").search(self.path, self.named)
-        if own or not first or MARK in self.path:
+        if ".parquet" in self.name or self.name.endswith(".pq"):
+            own = not self.name.endswith((".gz", ".zst"))
+        else:
+            own = planned and not self.name.endswith((".arrow", ".arrows", ".feather", ".ipc"))
+        others = re.sub(r"(?<![^/])([^/=]+=[^/]*/)*[^/]*\Z", "", self.path) if own else self.path
+        first = re.compile(r"(?<![^/])[^/=]+=[^/]*/").search(others, self.named)
+        if not first or MARK in self.path:
             return self.path
         return (self.path[: first.start()] or "./")[:-1] + MARK + self.path[first.start() :]
 

@@ -76,6 +76,27 @@ class LoadReading(ProgramTest):  # type: ignore[misc]
         self.done("load", "G", *(f":D={part}" for part in parts))
         self.assertEqual(self.ask("MATCH (n) RETURN count(*)"), [(6,)])
 
+    def test_identifiers_are_a_header_unless_they_look_like_data(self) -> None:
+        self.done("init", "G", "--open")
+        for number, text in enumerate(("k,v\nx,y\n", "word\nblue\n", "role,tag\nauthor,old\n")):
+            self.done("load", "G", f":T{number}=" + self.write("a.csv", text))
+        self.assertEqual(self.ask("MATCH (n) RETURN count(n.k), count(n.word), count(n.role)"), [(1, 1, 1)])
+        for text in "ada,red\nbo,red\n", "ada,bo\nbo,cy\n", "yes,yes\nno,maybe\n":
+            self.assertIn("--no-header", self.refused(4, "load", "G", ":U=" + self.write("b.csv", text)).err, text)
+
+    def test_an_import_takes_partitions_above_other_directories(self) -> None:
+        for name, text in ("day=1/more/a.csv", "id\n1\n"), ("day=2/more/a.jsonl", '{"id": 2}\n'):
+            os.makedirs(self.path(os.path.dirname(f"run=5/d/{name}")))
+            self.write(f"run=5/d/{name}", text)
+        rows = "MATCH (t:T) RETURN properties(t) ORDER BY t.id"
+        self.done("import", "G", "T=run=5/d", "--plan-out", "plan.json")
+        self.done("import", "G", "T=run=5/d")
+        self.done("import", "H", "--plan", "plan.json")
+        for graph in "G", "H":
+            self.assertEqual(self.ask(rows, graph), [({"id": 1, "day": 1},), ({"id": 2, "day": 2},)])
+        self.done("import", "G", "T=" + self.write("run=5/d/day=1/more/b.csv", "id\n3\n"))
+        self.assertEqual(self.ask(rows)[2:], [({"id": 3, "day": 1},)])
+
     def test_a_named_partition_adds_its_property_to_a_label(self) -> None:
         self.done("init", "G", "--open")
         os.makedirs(self.path("run=5/data/day=2024-01-01"))

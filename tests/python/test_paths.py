@@ -14,6 +14,7 @@ from pathlib import Path
 from unittest import mock
 
 import pyarrow.feather
+import pyarrow.parquet
 from support.program import main, seed_of_run
 
 import support.package  # noqa: F401
@@ -43,6 +44,8 @@ def put(*names: str) -> None:
             os.symlink(target, name)
         elif name.endswith(".arrow"):
             pyarrow.feather.write_feather(pyarrow.table({"file": [name]}), name)
+        elif name.endswith(".parquet"):
+            pyarrow.parquet.write_table(pyarrow.table({"file": [name]}), name)
         elif name.endswith(".zst"):
             Path(name).write_bytes(pyarrow.compress(text, "zstd", asbytes=True))
         else:
@@ -274,6 +277,18 @@ class Paths(ApiTest):
         put(*dict(rows))
         for said in self.routes("run=a/day=1", "d/Day=2/more/a.jsonl", "d/day=3/*", "d/day=3/../a.csv"):
             self.assertEqual((self.stored(), said), (rows, []))
+
+    def test_parquet_takes_partitions_above_other_directories(self) -> None:
+        rows = [("d/day=1/more/a.parquet", 1), ("d/day=2/more/day=3/a.parquet", 3), ("run=a/day=4/b/a.parquet", 4)]
+        put(*dict(rows), "e/city=x/more/a.parquet")
+        os.makedirs("z/day=5")
+        Path("z/day=5/a.parquet.gz").write_bytes(gzip.compress(Path(rows[0][0]).read_bytes()))
+        for said in self.routes("d", rows[2][0], "z"):
+            self.assertEqual((self.stored(), said), ([*rows, (rows[0][0], 5)], []))
+        for said in self.routes("e"):
+            self.assertEqual(['"city" fill no property' in text for text in said], [True], said)
+        self.done("import", "G", "Q=d")
+        self.assertEqual(self.stored("Q"), rows[:2])
 
     def test_an_underscore_hides_no_table_on_any_route(self) -> None:
         read = ["d/_b.csv", "d/_c.jsonl", "d/_tmpl.csv.gz", "d/a.csv"]

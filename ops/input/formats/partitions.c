@@ -1,13 +1,15 @@
 /*
  * Hive partitions: directories named COLUMN=VALUE supply columns that a file lacks.
  *
- *   Parquet                    its reader takes the directories directly above the file
- *   CSV and JSON with a plan   the same directories are columns of the table, inferred like CSV fields
- *   any other input            the loader fills existing properties from all directories of the path. One that a search has
- *                              found must have a property, unlike one that the user spelled out (import/directories.c). The
- *                              mark "/./" ends the latter, as in rsync, so a path alone carries both kinds to a host.
+ * The loader fills existing properties from all such directories of a path. One that a search has found must have a property,
+ * unlike one that the user spelled out (import/directories.c). The mark "/./" ends the latter, as in rsync, so a path alone
+ * carries both kinds to a host. Two kinds of input have *own* directories instead, which are those directly above the file:
+ *
+ *   Parquet                    its reader makes text columns of them, and leaves the others to the loader
+ *   CSV and JSON with a plan   they are columns of the table, inferred like CSV fields. So are the others that have a property,
+ *                              or that a search has found
  */
-#include "ops/input/formats/job.h"
+#include "ops/input/formats/partitions.h"
 #include "platform/files/path.h"
 #include "platform/percent.h"
 #include <stdlib.h>
@@ -39,13 +41,44 @@ static bool is_null(const char *value)
 
 /* ---- for the loader ---- */
 
-static bool has_own_partitions(const imp_job *job, const char *name)
+static bool is_parquet(const char *name)
 {
     const char *dot = strrchr(name, '.');
-    const bool planned = op_field_index(job->call->op, "plan-out") >= 0 || imp_option(job, "plan")->given;
 
-    return strcasestr(name, ".parquet") || (dot && strcasecmp(dot, ".pq") == 0) ||
-           (planned && !(dot && wk_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc")));
+    return strcasestr(name, ".parquet") || (dot && strcasecmp(dot, ".pq") == 0);
+}
+
+bool imp_is_planned_text(const imp_job *job, const char *path)
+{
+    const char *name = pf_path_name(path), *dot = strrchr(name, '.');
+    const bool is_planned = op_field_index(job->call->op, "plan-out") >= 0 || imp_option(job, "plan")->given;
+    const bool is_arrow = dot && wk_is_one_of(dot, strlen(dot), ".arrow .arrows .feather .ipc");
+
+    return is_planned && !is_arrow && !is_parquet(name);
+}
+
+/* The reader gets an unpacked copy of a compressed file, without a path. */
+static bool is_plain_parquet(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+
+    return is_parquet(name) && !wk_is_one_of(dot, strlen(dot), ".gz .zst");
+}
+
+/* The start of the path's own directories, or else of the file's name. */
+static const char *find_own_partitions(const imp_job *job, const char *path)
+{
+    const char *own = pf_path_name(path);
+
+    if (!is_plain_parquet(own) && !imp_is_planned_text(job, path))
+        return own;
+    for (const char *end; (end = pf_path_separator_before(path, own));) {
+        const char *start = pf_path_name_before(path, end), *equals = memchr(start, '=', (size_t)(end - start));
+        if (!equals || equals == start)
+            break;
+        own = start;
+    }
+    return own;
 }
 
 /* Decodes the directory between these places of the path. *ret_partition is NULL unless it is named COLUMN=VALUE. */
@@ -70,13 +103,11 @@ static sluice_status read_partition(imp_job *job, const char *path, const char *
 
 sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t named, sluice_error *err)
 {
-    const char *path = input->path, *mark = strstr(path, MARK), *name = pf_path_name(path);
+    const char *path = input->path, *mark = strstr(path, MARK), *own = find_own_partitions(job, path);
     const char *start = mark && mark < path + named ? mark : path + named;
     const wk_partition **last = &input->remap.partitions;
 
-    if (has_own_partitions(job, name))
-        return SLUICE_OK;
-    for (const char *end; start < name && (end = strchr(start, '/')); start = end + 1) {
+    for (const char *end; start < own && (end = strchr(start, '/')); start = end + 1) {
         wk_partition *partition;
         PF_TRY(read_partition(job, path, start, end, &partition, err));
         if (!partition)
@@ -90,14 +121,12 @@ sluice_status imp_list_partitions(imp_job *job, co_load_input *input, size_t nam
 sluice_status imp_list_named_partitions(imp_job *job, const co_load_input *input, const wk_partition **ret_first,
                                         size_t *ret_adjacent, sluice_error *err)
 {
-    const char *path = input->path, *name = pf_path_name(path);
+    const char *path = input->path, *name = find_own_partitions(job, path);
     const size_t found = input->remap.partitions ? input->remap.partitions->offset : (size_t)(name - path);
     bool is_adjacent = true;
 
     *ret_first = NULL;
     *ret_adjacent = (size_t)(name - path);
-    if (has_own_partitions(job, name))
-        return SLUICE_OK;
     for (const char *end; (end = pf_path_separator_before(path, name));) {
         wk_partition *partition;
         name = pf_path_name_before(path, end);
@@ -166,13 +195,52 @@ static sluice_status add_directory(imp_job *job, imp_table *table, const char *e
     return imp_add_partition(job, table, name, is_null(value) ? NULL : value, err);
 }
 
+static bool mentions(const st_node *node, const char *name)
+{
+    if (node->kind == ST_NODE_STRING && imp_equals((wk_name){node->text, node->length}, name))
+        return true;
+    IMP_EACH (const st_node, child, node->first)
+        if (mentions(child, name))
+            return true;
+    return false;
+}
+
+/* Makes columns of these directories, or with an entry of a plan, of those that it mentions. The innermost of a name wins. */
+static sluice_status add_listed(imp_job *job, imp_table *table, const wk_partition *list, const st_node *entry,
+                                sluice_error *err)
+{
+    IMP_EACH (const wk_partition, partition, list)
+        if (!wk_partition_find(partition->next, partition->name) && (!entry || mentions(entry, partition->name)))
+            PF_TRY(imp_add_partition(job, table, partition->name, partition->value, err));
+    return SLUICE_OK;
+}
+
+static sluice_status find_partitions(imp_job *job, imp_table *table, const char *slash, sluice_error *err)
+{
+    const st_node *entry = job->entries ? job->entries[table->number] : NULL;
+    const wk_partition *all = NULL;
+    size_t adjacent;
+
+    /* A plan spells out its paths, and its graph may not exist yet. So imp_check_partitions has not chosen for it. */
+    if (entry)
+        PF_TRY(imp_list_named_partitions(job, &(co_load_input){.path = table->given.path}, &all, &adjacent, err));
+    if (table->format == WK_FORMAT_ARROW || table->converted) {
+        if (!table->given.remap.partitions)
+            table->given.remap.partitions = all;
+        return SLUICE_OK;
+    }
+    PF_TRY(add_directory(job, table, slash, err));
+    PF_TRY(add_listed(job, table, table->given.remap.partitions, NULL, err));
+    table->given.remap.partitions = NULL;
+    return add_listed(job, table, all, entry, err);
+}
+
 sluice_status imp_find_partitions(imp_job *job, sluice_error *err)
 {
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         const char *slash = pf_path_separator_before(table->given.path, pf_path_name(table->given.path));
-        /* --infer describes a load, which adds no property for them. */
-        if (slash && !job->schema_only && table->format != WK_FORMAT_ARROW && !table->converted)
-            PF_TRY(add_directory(job, table, slash, err));
+        if (slash && !job->schema_only) /* --infer describes a load, which adds no property for them */
+            PF_TRY(find_partitions(job, table, slash, err));
     }
     return SLUICE_OK;
 }

@@ -8,8 +8,9 @@
  *   |                       |                                    | file                                               |
  *   | none                  | a doubt                            | it is only a part of the path                      |
  *
- * Only a load by label adds such a property, and not with --ignore-unknown.
+ * Only CSV and JSON add such a property: with a plan, or in a load by label without --ignore-unknown.
  */
+#include "ops/input/formats/partitions.h"
 #include "ops/input/import/record.h"
 #include "store/labels/declared.h"
 #include "store/labels/source.h"
@@ -132,21 +133,30 @@ static sluice_status keep_partition(selection *s, const wk_partition *partition,
     return SLUICE_OK;
 }
 
+static const char *find_filled_property(const selection *s, const co_load_input *input, const wk_partition *partition)
+{
+    if (!s->schema)
+        return NULL;
+    const char *type = input->type[0] ? input->type : imp_file_stem(s->job, input->path);
+    return find_property(s->job, s->schema, type, partition->name);
+}
+
 static sluice_status select_named(selection *s, const co_load_input *input, const wk_partition *partition,
                                   bool is_adjacent, sluice_error *err)
 {
     imp_job *job = s->job;
+    const char *property = find_filled_property(s, input, partition);
 
-    if (!s->schema) /* the loader passes over a directory that fills no property */
-        return keep_partition(s, partition, partition->name, err);
-    const char *type = input->type[0] ? input->type : imp_file_stem(job, input->path);
-    const char *property = find_property(job, s->schema, type, partition->name);
     if (property)
         return keep_partition(s, partition, property, err);
+    if (imp_is_planned_text(job, input->path)) /* it would become a column */
+        return SLUICE_OK;
+    if (!s->schema) /* the loader passes over a directory that fills no property */
+        return keep_partition(s, partition, partition->name, err);
     if (!is_adjacent || !st_name_is_valid(partition->name, strlen(partition->name), false))
         return SLUICE_OK;
-    const bool is_arrow =
-        wk_is_one_of(imp_implied_format(input), strlen(imp_implied_format(input)), "arrow arrows feather");
+    const char *format = imp_implied_format(input);
+    const bool is_arrow = wk_is_one_of(format, strlen(format), "arrow arrows feather ipc parquet pq");
     /* --evolve may add the property for a column of the file, and a retry must still have the same directories in its digest. */
     if (imp_option(job, "evolve")->given || (!is_arrow && takes_new_properties(job, s->schema, input)))
         return keep_partition(s, partition, partition->name, err);
@@ -157,10 +167,12 @@ static sluice_status select_found(selection *s, const co_load_input *input, cons
                                   sluice_error *err)
 {
     imp_job *job = s->job;
-    const char *property = s->schema ? find_property(job, s->schema, input->type, partition->name) : NULL;
+    const char *property = find_filled_property(s, input, partition);
 
     if (property)
         return keep_partition(s, partition, property, err);
+    if (imp_is_planned_text(job, input->path)) /* it becomes a column */
+        return keep_partition(s, partition, partition->name, err);
     const bool was_judged = s->previous.type && strcmp(s->previous.type, input->type) == 0 &&
                             wk_partition_find(s->previous.remap.partitions, partition->name);
     if (!was_judged && !(s->schema && takes_new_properties(job, s->schema, input)))
