@@ -109,7 +109,7 @@ static unsigned fit_as_key(const st_name *name, const st_rule *rule)
  * a kind only if no value can have spilled. */
 static bool shows_kind(const st_rule *rule, const st_type_def *type, st_type column)
 {
-    return column != ST_STRING || st_extra_column(type) < 0 || st_rule_is_declared(rule, type);
+    return column != ST_STRING || !st_type_spills(type) || st_rule_is_declared(rule, type);
 }
 
 /* 0 if the columns do not show them. */
