@@ -102,8 +102,10 @@ static sluice_status judge_extra(st_snapshot *base, const st_step *step, co_sche
         PF_TRY(st_extra_search(base, step->before, name, &hidden, NULL, err));
     if (!missed && !hidden)
         return SLUICE_OK;
-    *judged = refused(SLUICE_CONSTRAINT_TYPE, "some values of this property are in _extra, not in a column: "
-                                              "first convert them with SET, or REMOVE them");
+    *judged = refused(SLUICE_CONSTRAINT_TYPE,
+                      "some values of this property are in _extra, not in a column: "
+                      "first move them there with SET n.p = n.p, converting them to the column's present "
+                      "type if they have another, or REMOVE them");
     if (hidden || !(renames || drops))
         return SLUICE_OK;
     if (drops)

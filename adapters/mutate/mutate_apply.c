@@ -17,6 +17,7 @@ static void missing(mut_job *job, const mut_object *object, bool deletes)
         mut_hint(job, "there is nothing to delete: remove this line");
     else if (object->type->key_count > 0)
         mut_hint(job, "\"op\": \"upsert\" inserts a missing row");
+    mut_hint_at_unique(job, object->type->def, key);
 }
 
 /* An object comes to be, or comes back. */

@@ -218,6 +218,7 @@ void mut_fault_endpoint(mut_job *job, uint32_t record, const mut_type *edge, uin
     mut_fault(job, record, SLUICE_CONSTRAINT_ENDPOINT, "column %s: there is no %s %s", edge->specs[end].name,
               mut_end_type(job, edge, end)->def->name, key);
     mut_hint(job, "insert it first, or in the same file");
+    mut_hint_at_unique(job, mut_end_type(job, edge, end)->def, key);
 }
 
 static void check_inserted(mut_job *job, const mut_object *edge)

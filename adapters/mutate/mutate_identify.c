@@ -14,6 +14,7 @@
 #include "adapters/mutate/mutate_bind.h"
 #include "store/format/tokens.h"
 #include "store/fragment/fragment_format.h"
+#include "store/labels/bare_names.h"
 #include "store/labels/declared.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/placement.h"
@@ -73,6 +74,21 @@ static sluice_status miss(mut_binder *binder, mut_draft *draft, const char *kind
                  "give a key, or a unique value that the element has before this line; SHOW CONSTRAINTS lists those");
     pf_buffer_free(&json);
     return status;
+}
+
+/* The same for a node that was sought by its name. */
+static sluice_status miss_node(mut_binder *binder, mut_draft *draft, const st_scope *scope, const char *kind,
+                               const st_node *name, sluice_error *err)
+{
+    PF_TRY(miss(binder, draft, kind, name, err));
+    if (draft->given.op == MUT_ASSERT)
+        return SLUICE_OK;
+    const char *displaced = st_bare_find_displaced(&(st_name){binder->job->schema, scope, name, .form = ST_NAME_JSON});
+    if (displaced)
+        mut_hint(binder->job,
+                 "this value means the key; give any other unique value with its property, as in {\"%s\": ...}",
+                 displaced);
+    return SLUICE_OK;
 }
 
 static void take_element(mut_draft *draft, const mut_element *element)
@@ -234,7 +250,9 @@ static sluice_status identify_node(mut_binder *binder, mut_draft *draft, sluice_
     }
     if (creates(draft))
         return create_node(binder, draft, &match, err);
-    return name && (match.by_value || !type) ? miss(binder, draft, draft->name->text, name, err) : SLUICE_OK;
+    if (!name || (type && !match.by_value))
+        return SLUICE_OK;
+    return miss_node(binder, draft, &draft->name->scope, draft->name->text, name, err);
 }
 
 /* ---- relationships ---- */
@@ -288,9 +306,13 @@ static sluice_status identify_end(mut_binder *binder, mut_draft *draft, unsigned
             declared_nodes = (st_scope){.type = declared->name};
         scope = &declared_nodes;
     }
-    PF_TRY(mut_find_by_name(binder, among ? &among->scope : scope, name, &match, err));
+    if (among) {
+        scope = &among->scope;
+        kind = among->text;
+    }
+    PF_TRY(mut_find_by_name(binder, scope, name, &match, err));
     if (!match.element)
-        return match.by_value || !edge ? miss(binder, draft, among ? among->text : kind, name, err) : SLUICE_OK;
+        return match.by_value || !edge ? miss_node(binder, draft, scope, kind, name, err) : SLUICE_OK;
     *ret_table = match.element->table;
     draft->keys[end] = match.element->keys[MUT_OWN];
     return SLUICE_OK;

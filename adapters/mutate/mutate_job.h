@@ -176,6 +176,8 @@ struct mut_job {
 /* Notes a fault of a record; the least by record is kept. */
 void mut_fault(mut_job *job, uint32_t record, sluice_status code, const char *fmt, ...) PF_PRINTF(4, 5);
 void mut_hint(mut_job *job, const char *fmt, ...) PF_PRINTF(2, 3); /* of the fault noted last */
+/* Extends the hint for a missing key, if another unique property of the type could hold that value. */
+void mut_hint_at_unique(mut_job *job, const st_type_def *type, const char *key);
 #define MUT_ASSERTION_HINT "read the row and decide again; the same mutation fails as long as the row stays as it is"
 static inline bool mut_failed(const mut_job *job)
 {

@@ -4,6 +4,7 @@
  */
 #include "adapters/mutate/mutate_job.h"
 #include "platform/check.h"
+#include "store/labels/bare_names.h"
 #include "store/value/value.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -36,6 +37,21 @@ void mut_hint(mut_job *job, const char *fmt, ...)
     va_end(arguments);
     if (length < 0 || (size_t)length >= sizeof job->fault.hint)
         job->fault.hint[0] = '\0'; /* as pf_hint */
+}
+
+void mut_hint_at_unique(mut_job *job, const st_type_def *type, const char *key)
+{
+    const st_node text = {ST_NODE_STRING, .text = key, .length = strlen(key)};
+    char hint[sizeof job->fault.hint];
+
+    if (type->edge || type->key_count != 1 || !st_schema_find(job->schema, type->name))
+        return;
+    const char *displaced =
+        st_bare_find_displaced(&(st_name){job->schema, &(st_scope){.type = type->name}, &text, .form = ST_NAME_TEXT});
+    if (!displaced)
+        return;
+    memcpy(hint, job->fault.hint, sizeof hint);
+    mut_hint(job, "%s; if the value is another unique one, give its property, as in {\"%s\": ...}", hint, displaced);
 }
 
 void mut_fault_key(mut_job *job, uint32_t record, const mut_type *type, const char *key)

@@ -4,7 +4,7 @@
 #include "ops/operation.h"
 #include "ops/read/node.h"
 #include "platform/reason.h"
-#include "store/labels/rule_values.h"
+#include "store/labels/bare_names.h"
 
 static const op_field fields[] = {
     OP_TYPE_FIELD(OP_REQUIRED),
@@ -76,6 +76,19 @@ sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_
     return node.reader ? st_source_row_json(source, node.reader->type, node.place, json, err) : SLUICE_OK;
 }
 
+void op_hint_at_unique(const st_source *source, const char *name, sluice_error *err)
+{
+    const st_node text = {ST_NODE_STRING, .text = name, .length = strlen(name)};
+
+    if (name[0] == '{')
+        return;
+    const char *displaced =
+        st_bare_find_displaced(&(st_name){source->schema, &source->scope, &text, .form = ST_NAME_TEXT});
+    if (displaced)
+        pf_hint(err, "this value means the key; give any other unique value with its property, as in {\"%s\": ...}",
+                displaced);
+}
+
 static sluice_status get_all(op_call *call, st_source *source, sluice_error *err)
 {
     const op_value *keys = op_arg(call, "keys");
@@ -98,6 +111,8 @@ static sluice_status get_all(op_call *call, st_source *source, sluice_error *err
             pf_word(word, op_text(call, "type")));
     if (source->part_count == 1)
         st_key_hint(source->parts->type, err);
+    if (keys->number > 0)
+        op_hint_at_unique(source, keys->items[0], err);
     return st_source_hint_at_label(source, SLUICE_NOT_FOUND, err);
 }
 

@@ -11,6 +11,8 @@
 
 /* The node with this key or unique value, a text or JSON. ret_node->reader is NULL if the source has none. */
 sluice_status op_find_node(st_source *source, const char *name, bool is_json, st_element *ret_node, sluice_error *err);
+/* For a text that has found no node. Sets the hint if the text means the key, but another unique property could hold it. */
+void op_hint_at_unique(const st_source *source, const char *name, sluice_error *err);
 /* Adds the properties of that node to the open object. */
 sluice_status op_get_node(st_source *source, const char *name, bool is_json, st_json *json, bool *ret_found,
                           sluice_error *err);

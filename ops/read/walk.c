@@ -1,5 +1,6 @@
 /* See walk.h. */
 #include "ops/read/walk.h"
+#include "ops/read/node.h"
 #include "query/graph/subgraph.h"
 #include "store/labels/element_text.h"
 #include "store/labels/rule_values.h"
@@ -84,6 +85,7 @@ static sluice_status require_node(const op_walk_end *end, sluice_error *err)
     pf_fail_private(err, SLUICE_NOT_FOUND, "the node does not exist", "%s %s: not found", end->source->name, end->name);
     if (end->key.type)
         st_key_hint(end->key.type, err);
+    op_hint_at_unique(end->source, end->name, err);
     return st_source_hint_at_label(end->source, SLUICE_NOT_FOUND, err);
 }
 

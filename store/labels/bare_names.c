@@ -293,6 +293,40 @@ static bool decide_group(const st_name *name, st_bare_rule *first, st_bare_rule 
     return false;
 }
 
+/* Prefers one whose columns have the name's kind. */
+static const char *find_displaced_by(const st_name *name, const st_rule *key)
+{
+    const st_schema *schema = name->schema;
+    const st_type_def *home = st_schema_find(schema, key->home);
+    const char *found = NULL;
+
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++) {
+        if (rule->kind != ST_RULE_UNIQUE || rule->count > 1 || has_same_property(rule, key) ||
+            st_rule_coverage(rule, &key->scope, home) != ST_COVERS_ALL)
+            continue;
+        const unsigned fit = fit_columns(name, rule);
+        if (fit == FITS_EXACTLY)
+            return rule->properties[0];
+        if (fit != NO_FIT && !found)
+            found = rule->properties[0];
+    }
+    return found;
+}
+
+const char *st_bare_find_displaced(const st_name *name)
+{
+    const st_schema *schema = name->schema;
+    const st_type_def *type = name->scope->type ? st_schema_find(schema, name->scope->type) : NULL;
+    const char *found = NULL;
+
+    if (name->value->kind == ST_NODE_OBJECT || name->value->kind == ST_NODE_NULL)
+        return NULL;
+    for (const st_rule *rule = schema->rules; !found && rule < schema->rules + schema->rule_count; rule++)
+        if (st_rule_coverage(rule, name->scope, type) >= ST_COVERS_SOME && fit_as_key(name, rule) != NO_FIT)
+            found = find_displaced_by(name, rule);
+    return found;
+}
+
 static uint64_t hash_labels(const st_scope *scope)
 {
     uint64_t sum = 0;

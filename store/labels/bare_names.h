@@ -39,6 +39,8 @@ bool st_bare_is_foreign(const st_name *name, const st_rule *rule);
 /* Gives each constraint its role, and may reorder them. Returns whether the name means a key. A key that only its own table has stays
  * unused unless it displaces a constraint, since the caller has searched that table. */
 bool st_bare_decide(const st_name *name, st_bare_rules *rules);
+/* For a hint: a unique property that could hold a bare name, but is not searched because the name means a key. NULL if there is none. */
+const char *st_bare_find_displaced(const st_name *name);
 /* The type for which a string stands, with its value; or ST_STRING. JSON has no dates, and a text no kinds at all. */
 st_type st_bare_parse(const st_node *string, st_name_form form, st_datum_room *room, st_datum *ret_value);
 

@@ -76,6 +76,16 @@ class BareValues(ProgramTest):
                 self.graph.mutate([record("assert", 7, absent=True), record("upsert", 7, set={"nick": "new"})])
                 self.assertEqual(self.ask("MATCH (p {nick: 'new'}) RETURN [p.id, p.badge]"), [[7, None]])
 
+    def test_a_missing_key_gets_a_hint_at_another_unique_property(self) -> None:
+        self.keyed(True)
+        for each in record("delete", 7), edge(7, 2, ":New"):
+            with self.assertRaises(sluice.SluiceError) as caught:
+                self.graph.mutate([each])
+            self.assertIn('{"badge": ...}', caught.exception.hint)
+        self.assertIn("as in to.badge", self.connect("from,to\n2,7\n", "[:New]")[1])
+        for command in "get", "neighbors":
+            self.assertIn('{"badge": ...}', self.run_program(command, "GTrue", "P", "7").err)
+
     def test_any_value_can_be_a_key_of_strings(self) -> None:
         self.keyed(False, "mail")
         self.assertEqual([self.id_of(key) for key in (7, "a@x", {"badge": 7})], [None, 1, 1])

@@ -2,6 +2,7 @@
 #include "ops/input/bind/end_names.h"
 #include "ops/input/bind/points.h"
 #include "ops/input/bind/verdicts.h"
+#include "store/labels/bare_names.h"
 #include "store/value/scalar.h"
 
 /* ---- reading ---- */
@@ -209,6 +210,16 @@ static st_name describe_name(const bind_search *search, const bind_end_name *nam
                      .given_kinds = binder->given_kinds,
                      .respelled = name->respelled[0] ? name->respelled : NULL,
                      .is_found = search->result->type != NULL};
+}
+
+const char *bind_find_displaced(const bind_search *search, bind_role end, const bind_end_name *name)
+{
+    const bind_end *given = &search->binder->input->ends[end];
+    st_name meaning = describe_name(search, name);
+
+    if (given->key && name->object.count == 1) /* a plain heading means the declared key */
+        meaning.value = name->members;
+    return st_bare_find_displaced(&meaning);
 }
 
 /* ---- declared keys ---- */

@@ -30,6 +30,8 @@ sluice_status bind_open_end_field(bind_state *binder, bind_field *field, sluice_
  * The members point into that buffer. */
 sluice_status bind_read_end_name(bind_state *binder, bind_role end, bind_end_name *name, sluice_error *err);
 sluice_status bind_search_end_name(bind_search *search, bind_end_name *name, sluice_error *err);
+/* st_bare_find_displaced, for an endpoint whose heading names no property. */
+const char *bind_find_displaced(const bind_search *search, bind_role end, const bind_end_name *name);
 /* Has the name a time without an offset, under a heading with a named zone? It then finds no timestamp. */
 bool bind_lacks_offset(const bind_end_name *name);
 /* Does the name give the key of this node as a number with a point, although the input has decimal commas? 1.234 may mean 1234. */

@@ -355,6 +355,20 @@ static sluice_status refuse_doubt(const bind_search *search, bind_role end, cons
                        word_of(end), shown, search->doubt[0], search->doubt[1]);
 }
 
+static sluice_status refuse_missing_key(const bind_search *search, bind_role end, const char *nodes, const char *shown,
+                                        const char *property, sluice_error *err)
+{
+    bind_state *binder = search->binder;
+    const imp_bound_link *link = binder->input->table->bound_link;
+    char hint[sizeof binder->fault.hint];
+
+    (void)snprintf(
+        hint, sizeof hint, "add the node; or, if the value is another unique one, give its property %s, as in %s.%s",
+        link ? "after the link's target" : "in the header row", link ? link->labels[1] : word_of(end), property);
+    return BIND_REFUSE(binder, SLUICE_CONSTRAINT_ENDPOINT, hint, "column %s: no %s has the key %s", word_of(end), nodes,
+                       shown);
+}
+
 static sluice_status refuse_end(const bind_search *search, bind_role end, const bind_end_name *name, sluice_error *err)
 {
     const st_scope *scope = &search->among->scope;
@@ -372,13 +386,16 @@ static sluice_status refuse_end(const bind_search *search, bind_role end, const 
                            "column %s: %s matches several nodes", word_of(end), shown);
     if (search->doubt[0])
         return refuse_doubt(search, end, shown, err);
+    const char *nodes = scope->type || scope->count ? search->among->name : "node";
+    const char *displaced = bind_find_displaced(search, end, name);
+    if (displaced)
+        return refuse_missing_key(search, end, nodes, shown, displaced, err);
     const char *hint =
         search->binder->mode == CO_LOAD_SYNC
             ? "add the node, or a unique constraint on the property that names it, or remove the edge"
             : "add the node, or a unique constraint on the property that names it; --on-error skip skips such edges";
     return BIND_REFUSE(search->binder, SLUICE_CONSTRAINT_ENDPOINT, hint,
-                       "column %s: no %s has the key or unique value %s", word_of(end),
-                       scope->type || scope->count ? search->among->name : "node", shown);
+                       "column %s: no %s has the key or unique value %s", word_of(end), nodes, shown);
 }
 
 static sluice_status refuse_misspelled_key(bind_state *binder, bind_role end, const wk_cell *cell, sluice_error *err)
