@@ -40,6 +40,13 @@ typedef struct co_load_column { /* of an input whose rows the loader gets by a r
     wk_digits digits; /* of its floats, if they are to be compared with earlier ones (load_decimals.h) */
 } co_load_column;
 
+typedef struct co_load_exported { /* what the schema file of an export declares for one of its files */
+    const char **names;           /* of the properties */
+    st_type *types;
+    uint32_t count;
+    bool has_points; /* a tag $point is a point, and not a map */
+} co_load_exported;
+
 typedef struct co_load_input {
     const char *type;           /* as named in the command */
     const char *path;           /* as named in the command; for messages on the terminal only */
@@ -56,10 +63,12 @@ typedef struct co_load_input {
     const struct load_input *opened;
     const st_type_def *planned; /* the type that remap.inferred describes, which another writer may change; or NULL */
     const char *given_name;     /* the label under which its rows were given, for messages; NULL: `type` */
-    const struct load_route *route; /* instead of a file (load_bound.h) */
-    bool is_exported;               /* CSV that the schema file of an export lists */
-    bool has_text_marks;            /* whatever the dialect says */
-    bool reads_null_words;          /* likewise */
+    const struct load_route *route;   /* instead of a file (load_bound.h) */
+    bool is_exported;                 /* CSV that the schema file of an export lists */
+    bool has_text_marks;              /* whatever the dialect says */
+    bool reads_null_words;            /* likewise */
+    const co_load_exported *exported; /* of CSV or JSON Lines; NULL */
+    const wk_partition *unjudged;     /* its directories that are skipped unless the file has their columns */
     co_load_supplied supplied;
     const co_load_column *columns;
     uint32_t column_count;

@@ -92,16 +92,11 @@ def _is_stream(rows: object) -> bool:
 
 
 def _mark_declarations(files: list[Input]) -> list[Input]:
-    """The schema files that declare marks in these files, as inputs (ops/input/import/exported.c)."""
-    beside = {os.path.join(os.path.dirname(file.rows), ".schema.csv.json"): file.type for file in files
-              if isinstance(file.rows, str) and file.rows.endswith((".csv", ".csv.gz", ".csv.zst"))}
-    found = []
-    for path, type_name in beside.items():
-        if os.path.isfile(path):
-            with open(path, "rb") as schema:
-                if b'"text_marks"' in schema.read():  # the host parses it
-                    found.append(Input(type_name or "Schema", path))
-    return found
+    """The schema files that declare the types and marks of these files, as inputs (ops/input/import/exported.c)."""
+    beside = {os.path.join(os.path.dirname(file.rows), f".schema.{form}.json"): file.type
+              for file in files for form in ("csv", "jsonl")
+              if isinstance(file.rows, str) and file.rows.endswith((f".{form}", f".{form}.gz", f".{form}.zst"))}
+    return [Input(type_name or "Schema", path) for path, type_name in beside.items() if os.path.isfile(path)]
 
 
 def _list_files(operation: Operation, by_time: bool = False) -> list[Input]:

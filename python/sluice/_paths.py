@@ -307,7 +307,8 @@ def _order_namesakes(files: list[File], by_time: bool) -> None:
 
 def _skip_repeats(files: list[File], planned: bool) -> None:
     def columns(file: File) -> bytes:
-        return os.fsencode(re.findall(r"(?<![^/])((?:[^/=]*=[^/]*/)*)[^/]*\Z", file.path)[0])
+        directories = f"/{file.path}".rpartition("/../")[2].split("/")[:-1]
+        return os.fsencode("".join(f"{name}/" for name in reversed(directories) if "=" in name))
 
     kept: dict[object, File] = {}
     preferred = sorted(files, key=lambda file: (MARK not in file.marked(planned), file.linked))
@@ -315,7 +316,7 @@ def _skip_repeats(files: list[File], planned: bool) -> None:
         if file.skipped or not file.status or not stat.S_ISREG(file.status.st_mode) or not file.status.st_ino:
             continue
         key = (file.status.st_dev, file.status.st_ino, file.type or os.path.basename(file.path))
-        if key in kept and columns(file) in (b"", columns(kept[key])):
+        if key in kept and columns(kept[key]).startswith(columns(file)):
             file.skipped = f"already read as {kept[key].path}"
         else:
             kept[key] = file

@@ -105,6 +105,44 @@ class LoadReading(ProgramTest):  # type: ignore[misc]
             self.done("load", "G", "T=run=5/data/day=2024-01-01", "--op-id", "night")
         self.assertEqual(self.ask("MATCH (t:T) RETURN t.day, t.run"), [(datetime.date(2024, 1, 1), None)])
 
+    def test_evolve_keeps_the_partitions_that_a_plain_load_keeps(self) -> None:
+        os.makedirs(self.path("d/day=2024-01-01"))
+        self.write("d/day=2024-01-01/a.csv", "id,v\n1,2\n")
+        self.write("d/day=2024-01-01/b.jsonl", '{"id": 2, "v": 3}\n')
+        self.done("init", "G", "--open")
+        for given in ":Aa=d/day=2024-01-01", ":Bb=d", "Cc=d/day=2024-01-01", "Dd=d":
+            for _ in "first", "retry":
+                self.done("load", "G", given, "--evolve", "--op-id", given.strip(":")[:2])
+        self.assertEqual(self.ask("MATCH (n) RETURN n.day"), [(datetime.date(2024, 1, 1),)] * 8)
+
+    def test_a_load_takes_the_types_of_an_export(self) -> None:
+        self.done("init", "G", "--open")
+        self.ask(
+            "CREATE (:Uu {z: '12', d: '2024-01-01', b: 'true', day: date('2024-01-02'), f: 2.0, l: ['1'], m: 1, "
+            "p: point({x: 1, y: 2})})-[:K {w: '5'}]->(:Uu {z: '13', m: '7', f: 3})"
+        )
+        rows = "MATCH (n) OPTIONAL MATCH (n)-[k]->() RETURN properties(n), properties(k), n.p.x ORDER BY n.z"
+        for form in "csv", "jsonl":
+            self.done("export", "G", form, "--format", form)
+            self.done("init", f"H{form}", "--open")
+            said = self.done("load", f"H{form}", f"Uu={form}/Uu.{form}", f"[:K]={form}/Uu_K_Uu.{form}").err
+            self.assertNotIn("scan", said)
+            self.assertEqual(repr(self.ask(rows, f"H{form}")), repr(self.ask(rows)))
+
+    def test_evolve_takes_the_types_of_an_export(self) -> None:
+        self.done("import", "G", self.write("T.csv", "id,z:string,d:string\n1,12,2024-01-01\n"))
+        self.done("export", "G", "out")
+        for graph, name, *flags in ["H", "T"], ["I", "T", "--evolve"], ["J", ":T", "--evolve"]:
+            self.done("init", graph, "--open")
+            self.done("load", graph, f"{name}=out/T.csv", *flags)
+            self.assertEqual(self.ask("MATCH (t:T) RETURN t.id, t.z, t.d", graph), [(1, "12", "2024-01-01")])
+
+    def test_a_doubt_about_the_header_is_reported_once_with_its_answers(self) -> None:
+        self.done("init", "G", "--open")
+        said = self.refused(4, "load", "G", ":T=" + self.write("t.csv", "1,Ada\n2,Bo\n")).err
+        self.assertEqual(said.count("the first row"), 1, said)
+        self.assertRegex(said, "header-doubtful.*\nhint: .*--no-header --columns.*--header each")
+
 
 if __name__ == "__main__":
     main()

@@ -290,6 +290,16 @@ class Paths(ApiTest):
         self.done("import", "G", "Q=d")
         self.assertEqual(self.stored("Q"), rows[:2])
 
+    def test_a_file_is_read_for_each_partition_above_other_directories(self) -> None:
+        put("d/day=1/more/a.csv", "d/day=2/more/a.csv -> ../../day=1/more/a.csv")
+        for said in self.routes("d"):
+            self.assertEqual((sorted(day for _, day in self.stored()), said), ([1, 2], []))
+
+    def test_an_import_needs_no_partition_whose_column_the_file_has(self) -> None:
+        put("d/file=x/more/a.parquet", "e/city=x/more/a.parquet")
+        self.done("import", "G", "Q=d")
+        self.assertIn('"city" fill no property', self.refused(4, "import", "G", "R=e").err)
+
     def test_an_underscore_hides_no_table_on_any_route(self) -> None:
         read = ["d/_b.csv", "d/_c.jsonl", "d/_tmpl.csv.gz", "d/a.csv"]
         markers = "_SUCCESS", "_metadata", "_metadata.json", "_committed_1", "_delta_log/0.json", "_temporary/0/a.csv"

@@ -13,6 +13,7 @@
 #include "store/labels/first_value.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/pattern_ids.h"
+#include "store/value/point.h"
 #include "worker/ingest/padding.h"
 #include "worker/ingest/widen.h"
 #include <inttypes.h>
@@ -428,6 +429,14 @@ static sluice_status read_extra(bind_state *binder, sluice_error *err)
     return pf_buffer_append(&binder->extra, json.bytes, json.length, err);
 }
 
+static bool has_exported_point(const bind_state *binder)
+{
+    const co_load_exported *exported = binder->input->table->given.exported;
+
+    return exported && exported->has_points && binder->base->open && binder->extra.length > 0 &&
+           memmem(binder->extra.data, binder->extra.length, ST_POINT_TAG, strlen(ST_POINT_TAG));
+}
+
 static inline sluice_status put_key(const bind_state *binder, pf_buffer *out, bind_added field,
                                     const bind_element *element, sluice_error *err)
 {
@@ -511,6 +520,7 @@ static sluice_status put_fields(bind_state *binder, segment *own, sluice_error *
 
     PF_TRY(read_extra(binder, err));
     own->head.has_extra |= binder->extra.length > 0;
+    own->head.has_point |= has_exported_point(binder);
     PF_TRY(begin_record(binder, own,
                         (merges ? BIND_MERGES_EXTRA : 0) | (has_hidden(binder) ? BIND_HAS_HIDDEN : 0) |
                             (claims ? BIND_HAS_CLAIMS : 0),
@@ -529,6 +539,8 @@ static void warn_of_added_scan(bind_state *binder)
     bind_input *input = binder->input;
 
     if (binder->exists || input->warned || !binder->base->open || !bind_cell(input, BIND_ID))
+        return;
+    if (input->table->given.exported || imp_option(binder->job, "tables")->given) /* it is no label's scan */
         return;
     BIND_WARN(binder, OP_WARN_VALUE_CONVERTED, bind_subject(input, "scan", NULL),
               "warning: %s adds rows; a label's scan lacks time zones and some types, which `export` keeps",

@@ -90,6 +90,7 @@ typedef struct bind_wish { /* of one field in a segment */
 typedef struct bind_segment { /* in a task's result, its wishes and extents follow */
     uint32_t input;
     bool has_extra;   /* a row brings members of its own */
+    bool has_point;   /* among those, by the schema file of an export */
     uint64_t table;   /* 0: it has only rejects, or `ends` say which type of relationships is to be added */
     uint64_t ends[2]; /* tables */
     uint64_t rows, records, bytes;

@@ -4,7 +4,7 @@
  * A text has no kind, so a column is read as the first of these: the type of the label's own column or first value, the type
  * in the header row or the file, and the inferred one. Other labels of a shared type have no influence. A *literal* field skips
  * the first, so that no stored value decides what the input means. The exception is a property that holds only text, which stays
- * text.
+ * text. For a file of an export, the type in its schema file replaces the inferred one.
  *
  * A column of CSV has one type in all inputs of a name, as in an import (column_formats.c). Only a property that already has
  * several kinds is read cell by cell, so that a file still matches it. The output of `scan` is read as the label's scan types it.
@@ -390,9 +390,22 @@ static sluice_status infer_type(bind_state *binder, uint32_t column, bind_field 
     return SLUICE_OK;
 }
 
+/* A text does not show whether 12 was a string. A stored column still decides, as it does for any export. */
+static void take_exported_type(const bind_input *input, uint32_t column, bind_field *field)
+{
+    const st_type exported = imp_find_exported_type(input->table, column);
+
+    if (exported == WK_UNTYPED || !field->loose || field->stored_type != WK_UNTYPED || field->parts.typed)
+        return;
+    field->type = exported;
+    field->literal = field->exact = false;
+    field->needs_binder = true;
+}
+
 static sluice_status choose_type(bind_state *binder, uint32_t column, bind_field *field, sluice_error *err)
 {
     PF_TRY(bind_take_stated_type(binder, column, err));
+    take_exported_type(binder->input, column, field);
     PF_TRY(bind_find_spelling(binder, column, err));
     if (field->type == WK_UNTYPED && !wk_heading_type(&field->parts, &field->type))
         PF_TRY(infer_type(binder, column, field, err));

@@ -84,7 +84,8 @@ sluice_status bind_grow_columns(bind_state *binder, const bind_segment *segment,
 
     for (size_t i = 0; i < wishes.length / sizeof *first; i++)
         PF_TRY(grant_wish(binder, &binder->inputs[segment->input], segment->table, &first[i], settled, err));
-    return segment->has_extra
-               ? apply_fit(binder, segment->table, &(st_offer){.property = -1}, (st_fit){.kind = ST_FIT_EXTRA}, err)
-               : SLUICE_OK;
+    if (!segment->has_extra)
+        return SLUICE_OK;
+    return apply_fit(binder, segment->table, &(st_offer){.property = -1, .has_point = segment->has_point},
+                     (st_fit){.kind = ST_FIT_EXTRA}, err);
 }

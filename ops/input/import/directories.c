@@ -8,7 +8,8 @@
  *   |                       |                                    | file                                               |
  *   | none                  | a doubt                            | it is only a part of the path                      |
  *
- * Only CSV and JSON add such a property: with a plan, or in a load by label without --ignore-unknown.
+ * Only CSV and JSON add such a property: with a plan, or in a load by label without --ignore-unknown. A name that is new to an open
+ * graph counts as a label, also if --evolve makes a type of it. There is no doubt if a typed file has the column itself.
  */
 #include "ops/input/formats/partitions.h"
 #include "ops/input/import/record.h"
@@ -49,11 +50,11 @@ bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name,
     return found;
 }
 
-/* Does the binder read this input of a load, and can it give the rows more columns? */
+/* Is this an input of a load whose rows can get more columns, from the binder or from --evolve? */
 static bool takes_new_properties(const imp_job *job, const st_schema *schema, const co_load_input *input)
 {
-    const bool is_plain_load = op_field_index(job->call->op, "plan-out") < 0 && !imp_option(job, "evolve")->given &&
-                               !imp_option(job, "plan")->given && job->options.if_same_count == 0;
+    const bool is_plain_load = op_field_index(job->call->op, "plan-out") < 0 && !imp_option(job, "plan")->given &&
+                               job->options.if_same_count == 0;
     st_source *source = NULL;
 
     if (!schema->open || !is_plain_load || job->options.ignore_unknown || imp_option(job, "tables")->given ||
@@ -75,17 +76,31 @@ static void warn_of_skip(imp_job *job, const co_load_input *input, const wk_part
                                 is_ignored ? "" : "; to keep their values, declare that property first"));
 }
 
+static bool has_column(const imp_table *table, const wk_partition *partition)
+{
+    return imp_column_find(table, partition->name, 0) != IMP_NONE;
+}
+
+/* Could --evolve add its property? The loader would seek that in the file if it matched the columns by position. */
+static bool can_evolve(const imp_job *job, const imp_table *table, const wk_partition *partition)
+{
+    const bool is_positional = table->format == WK_FORMAT_CSV && table->dialect.no_header && !table->dialect.columns;
+
+    return imp_evolves(job) && !is_positional && st_name_is_valid(partition->name, strlen(partition->name), false);
+}
+
 sluice_status imp_adopt_partitions(imp_job *job, bool is_bound, sluice_error *err)
 {
     for (uint32_t i = 0; job->base && i < job->options.input_count; i++) {
         const co_load_input *input = &job->options.inputs[i];
         if (!input->remap.partitions || !takes_new_properties(job, job->base, input))
             continue;
+        imp_table *table = is_bound || imp_evolves(job) ? &job->tables[i] : NULL;
         IMP_EACH (const wk_partition, partition, input->remap.partitions) {
-            if (imp_may_fill(job, job->base, input->type, partition->name))
+            if (imp_may_fill(job, job->base, input->type, partition->name) || (table && has_column(table, partition)))
                 continue;
-            if (is_bound && job->tables[i].format != WK_FORMAT_ARROW)
-                PF_TRY(imp_add_partition(job, &job->tables[i], partition->name, partition->value, err));
+            if (table && table->format != WK_FORMAT_ARROW && (is_bound || can_evolve(job, table, partition)))
+                PF_TRY(imp_add_partition(job, table, partition->name, partition->value, err));
             else
                 warn_of_skip(job, input, partition);
         }
@@ -118,8 +133,9 @@ typedef struct selection {
     imp_job *job;
     st_schema *schema; /* see read_schema */
     bool has_read_schema;
-    co_load_input previous;    /* as it was listed. Its directories have had their warnings */
-    const wk_partition **last; /* of the input at hand */
+    co_load_input previous;       /* as it was listed. Its directories have had their warnings */
+    const wk_partition **last;    /* of the input at hand */
+    const wk_partition *unjudged; /* likewise */
 } selection;
 
 static sluice_status keep_partition(selection *s, const wk_partition *partition, const char *name, sluice_error *err)
@@ -141,6 +157,13 @@ static const char *find_filled_property(const selection *s, const co_load_input 
     return find_property(s->job, s->schema, type, partition->name);
 }
 
+static bool is_typed_file(const co_load_input *input)
+{
+    const char *format = imp_implied_format(input);
+
+    return wk_is_one_of(format, strlen(format), "arrow arrows feather ipc parquet pq");
+}
+
 static sluice_status select_named(selection *s, const co_load_input *input, const wk_partition *partition,
                                   bool is_adjacent, sluice_error *err)
 {
@@ -155,12 +178,45 @@ static sluice_status select_named(selection *s, const co_load_input *input, cons
         return keep_partition(s, partition, partition->name, err);
     if (!is_adjacent || !st_name_is_valid(partition->name, strlen(partition->name), false))
         return SLUICE_OK;
-    const char *format = imp_implied_format(input);
-    const bool is_arrow = wk_is_one_of(format, strlen(format), "arrow arrows feather ipc parquet pq");
     /* --evolve may add the property for a column of the file, and a retry must still have the same directories in its digest. */
-    if (imp_option(job, "evolve")->given || (!is_arrow && takes_new_properties(job, s->schema, input)))
+    if (imp_option(job, "evolve")->given || (!is_typed_file(input) && takes_new_properties(job, s->schema, input)))
         return keep_partition(s, partition, partition->name, err);
     return SLUICE_OK;
+}
+
+/* An import or --evolve makes a property of a column that the file has itself. Only the open file shows its columns. */
+static bool is_judged_when_open(const imp_job *job, const co_load_input *input)
+{
+    const bool infers = op_field_index(job->call->op, "plan-out") >= 0 || imp_option(job, "evolve")->given;
+
+    return infers && !imp_option(job, "plan")->given && !job->options.ignore_unknown && is_typed_file(input);
+}
+
+static sluice_status postpone_judgement(selection *s, const wk_partition *partition, sluice_error *err)
+{
+    wk_partition *copy;
+
+    IMP_NEW(s->job, copy, 1);
+    *copy = (wk_partition){s->unjudged, partition->name, partition->value, partition->offset};
+    s->unjudged = copy;
+    return SLUICE_OK;
+}
+
+void imp_judge_partitions(imp_job *job)
+{
+    const co_load_input *warned = NULL; /* one warning is enough for the files of a type */
+
+    for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const co_load_input *previous = warned, *input = &table->given;
+        IMP_EACH (const wk_partition, partition, input->unjudged) {
+            if (has_column(table, partition))
+                continue;
+            if (!previous || strcmp(previous->type, input->type) != 0 ||
+                !wk_partition_find(previous->unjudged, partition->name))
+                warn_of_skip(job, input, partition);
+            warned = input;
+        }
+    }
 }
 
 static sluice_status select_found(selection *s, const co_load_input *input, const wk_partition *partition,
@@ -175,7 +231,10 @@ static sluice_status select_found(selection *s, const co_load_input *input, cons
         return keep_partition(s, partition, partition->name, err);
     const bool was_judged = s->previous.type && strcmp(s->previous.type, input->type) == 0 &&
                             wk_partition_find(s->previous.remap.partitions, partition->name);
-    if (!was_judged && !(s->schema && takes_new_properties(job, s->schema, input)))
+    const bool may_be_adopted = s->schema && takes_new_properties(job, s->schema, input);
+    if (!may_be_adopted && is_judged_when_open(job, input))
+        PF_TRY(postpone_judgement(s, partition, err));
+    else if (!may_be_adopted && !was_judged)
         warn_of_skip(job, input, partition);
     if (job->options.ignore_unknown && s->schema)
         return SLUICE_OK;
@@ -196,10 +255,12 @@ static sluice_status select_partitions(selection *s, co_load_input *input, sluic
     s->has_read_schema = true;
     input->remap.partitions = NULL;
     s->last = &input->remap.partitions;
+    s->unjudged = NULL;
     IMP_EACH (const wk_partition, partition, named)
         PF_TRY(select_named(s, &listed, partition, partition->offset >= adjacent, err));
     IMP_EACH (const wk_partition, partition, listed.remap.partitions)
         PF_TRY(select_found(s, &listed, partition, err));
+    input->unjudged = s->unjudged;
     s->previous = listed;
     return SLUICE_OK;
 }

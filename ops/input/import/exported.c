@@ -240,9 +240,23 @@ sluice_status imp_open_export(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
-/* ---- marks on text ---- */
+/* ---- the types and marks of single files ---- */
 
-#define CSV_SCHEMA OP_EXPORT_SCHEMA "csv" OP_EXPORT_SCHEMA_END
+#define CSV_SCHEMA   OP_EXPORT_SCHEMA "csv" OP_EXPORT_SCHEMA_END
+#define JSONL_SCHEMA OP_EXPORT_SCHEMA "jsonl" OP_EXPORT_SCHEMA_END
+
+/* The name of the schema file that would describe this file; NULL. The other formats have their own types. */
+static const char *find_schema_name(const char *path)
+{
+    if (type_length(pf_path_name(path), "csv") > 0)
+        return CSV_SCHEMA;
+    return type_length(pf_path_name(path), "jsonl") > 0 ? JSONL_SCHEMA : NULL;
+}
+
+static bool is_schema_file(const char *path)
+{
+    return strcmp(pf_path_name(path), CSV_SCHEMA) == 0 || strcmp(pf_path_name(path), JSONL_SCHEMA) == 0;
+}
 
 static size_t count_inputs(const imp_job *job)
 {
@@ -260,11 +274,11 @@ static bool share_directory(const char *a, const char *b)
     return pf_path_name(b) == b + length && strncmp(a, b, length) == 0;
 }
 
-/* Appends the schema file that lies beside a CSV input, unless it is an input already. It gets a type, which distinguishes it
+/* Appends the schema file that lies beside an input, unless it is an input already. It gets a type, which distinguishes it
  * from the one that imp_open_export applies. */
 static sluice_status add_schema_beside(imp_job *job, const char *file, const char *type, sluice_error *err)
 {
-    const char *path = imp_format(job, "%.*s" CSV_SCHEMA, (int)(pf_path_name(file) - file), file);
+    const char *path = imp_format(job, "%.*s%s", (int)(pf_path_name(file) - file), file, find_schema_name(file));
     bool found = false;
 
     PF_TRY(find_file(job, path, &found, err));
@@ -283,11 +297,13 @@ static sluice_status add_schemas(imp_job *job, sluice_error *err)
 
     for (size_t i = 0, count = count_inputs(job); i < count; i++) {
         const co_load_input input = *input_at(job, i);
-        if (type_length(pf_path_name(input.path), "csv") == 0)
+        const char *schema = find_schema_name(input.path);
+        if (!schema)
             continue;
-        if (last.path && share_directory(last.path, input.path))
+        const bool has_last_format = last.path && strcmp(find_schema_name(last.path), schema) == 0;
+        if (has_last_format && share_directory(last.path, input.path))
             continue;
-        if (last.path && pf_is_s3_url(input.path) && strcmp(last.type, input.type) == 0)
+        if (has_last_format && pf_is_s3_url(input.path) && strcmp(last.type, input.type) == 0)
             continue;
         PF_TRY(add_schema_beside(job, input.path, input.type, err));
         last = input;
@@ -295,12 +311,73 @@ static sluice_status add_schemas(imp_job *job, sluice_error *err)
     return imp_fetch_inputs(job, err);
 }
 
-static bool lists_file(imp_job *job, const st_node *schema, const char *path)
+/* The type of a schema file that has this stem as its file's name; NULL. */
+static const st_node *find_listed_type(const st_node *schema, const char *stem)
 {
-    const char *name = pf_path_name(path), *stem = imp_format(job, "%.*s", (int)type_length(name, "csv"), name);
-    const bool is_substitute = strchr(stem, '=') != NULL;
+    char substitute[OP_EXPORT_STEM_MAX];
 
-    return is_substitute || op_member(op_member(schema, "nodes"), stem) || op_member(op_member(schema, "edges"), stem);
+    for (int edges = 0; edges < 2; edges++)
+        IMP_EACH (const st_node, type, op_member_first(schema, edges ? "edges" : "nodes")) {
+            const char *name = type->name;
+            if (name && strchr(stem, '=') && strcmp(name, stem) != 0) {
+                op_export_substitute(name, substitute);
+                name = substitute;
+            }
+            if (name && strcmp(name, stem) == 0)
+                return type;
+        }
+    return NULL;
+}
+
+static sluice_status take_types(imp_job *job, const st_node *schema, const st_node *type, co_load_input *input,
+                                sluice_error *err)
+{
+    const st_node *first = op_member_first(type, "properties");
+    co_load_exported *exported;
+    size_t count = 0;
+
+    IMP_EACH (const st_node, property, first)
+        count++;
+    IMP_NEW(job, exported, 1);
+    IMP_NEW(job, exported->names, count + 1);
+    IMP_NEW(job, exported->types, count + 1);
+    exported->has_points = op_member_bool(schema, "points");
+    IMP_EACH (const st_node, property, first) {
+        const char *text = property->kind == ST_NODE_STRING ? property->text : op_member_text(property, "type");
+        if (!text || !property->name || st_hidden_find(property->name))
+            continue;
+        if (st_type_parse(imp_format(job, "%.*s", (int)strcspn(text, "?"), text), &exported->types[exported->count]))
+            exported->names[exported->count++] = imp_format(job, "%s", property->name);
+    }
+    input->exported = exported;
+    return SLUICE_OK;
+}
+
+st_type imp_find_exported_type(const imp_table *table, uint32_t column)
+{
+    const co_load_exported *exported = table->given.exported;
+
+    for (uint32_t i = 0; exported && i < exported->count; i++)
+        if (strcmp(exported->names[i], table->columns[column].heading) == 0)
+            return exported->types[i];
+    return WK_UNTYPED;
+}
+
+static sluice_status describe_input(imp_job *job, const co_load_input *file, const st_node *schema,
+                                    co_load_input *input, sluice_error *err)
+{
+    const char *name = pf_path_name(input->path), *wanted = find_schema_name(name);
+
+    if (!wanted || strcmp(wanted, pf_path_name(file->path)) != 0 || !share_directory(file->path, input->path))
+        return SLUICE_OK;
+    const bool is_csv = strcmp(wanted, CSV_SCHEMA) == 0;
+    const char *stem = imp_format(job, "%.*s", (int)type_length(name, is_csv ? "csv" : "jsonl"), name);
+    const st_node *type = find_listed_type(schema, stem);
+    if (is_csv && (type || strchr(stem, '='))) {
+        input->is_exported = true;
+        input->has_text_marks = op_member_bool(schema, OP_EXPORT_TEXT_MARKS);
+    }
+    return type ? take_types(job, schema, type, input, err) : SLUICE_OK;
 }
 
 static sluice_status apply_declaration(imp_job *job, const co_load_input *file, sluice_error *err)
@@ -318,14 +395,8 @@ static sluice_status apply_declaration(imp_job *job, const co_load_input *file, 
                               file->path, (unsigned long long)line, problem);
     if (status != SLUICE_OK)
         goto done;
-    const bool is_declared = op_member_bool(st_tree_root(tree), OP_EXPORT_TEXT_MARKS);
-    for (size_t i = 0; i < count_inputs(job); i++) {
-        co_load_input *input = input_at(job, i);
-        if (!share_directory(file->path, input->path) || !lists_file(job, st_tree_root(tree), input->path))
-            continue;
-        input->is_exported = true;
-        input->has_text_marks = is_declared;
-    }
+    for (size_t i = 0; i < count_inputs(job); i++)
+        PF_GOTO(status, done, describe_input(job, file, st_tree_root(tree), input_at(job, i), err));
 done:
     st_tree_free(tree);
     pf_buffer_free(&text);
@@ -339,10 +410,10 @@ sluice_status imp_find_text_marks(imp_job *job, sluice_error *err)
     if (!job->call->hosted)
         PF_TRY(add_schemas(job, err));
     for (size_t i = 0; i < count_inputs(job); i++)
-        if (strcmp(pf_path_name(input_at(job, i)->path), CSV_SCHEMA) == 0)
+        if (is_schema_file(input_at(job, i)->path))
             PF_TRY(apply_declaration(job, input_at(job, i), err));
     for (size_t i = 0; i < count_inputs(job); i++)
-        if (!input_at(job, i)->type[0] || strcmp(pf_path_name(input_at(job, i)->path), CSV_SCHEMA) != 0)
+        if (!input_at(job, i)->type[0] || !is_schema_file(input_at(job, i)->path))
             *input_at(job, kept++) = *input_at(job, i);
     job->inputs.length = kept * sizeof(co_load_input);
     job->options.inputs = (const void *)job->inputs.data;
@@ -353,7 +424,7 @@ sluice_status imp_find_text_marks(imp_job *job, sluice_error *err)
 sluice_status imp_add_mark_declarations(imp_job *job, sluice_error *err)
 {
     for (size_t i = 0, count = count_inputs(job); i < count; i++)
-        if (input_at(job, i)->is_exported)
+        if (input_at(job, i)->is_exported || input_at(job, i)->exported)
             PF_TRY(add_schema_beside(job, input_at(job, i)->path, input_at(job, i)->type, err));
     return imp_fetch_inputs(job, err);
 }

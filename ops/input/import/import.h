@@ -38,6 +38,7 @@ bool imp_may_fill(const imp_job *job, const st_schema *schema, const char *name,
 sluice_status imp_adopt_partitions(imp_job *job, bool is_bound, sluice_error *err);
 /* Leaves job->inputs with the directories that their rows take, and warns of those that are skipped. */
 sluice_status imp_check_partitions(imp_job *job, sluice_error *err);
+void imp_judge_partitions(imp_job *job); /* those that it has left until the tables are open */
 
 /* ---- neo4j.c ---- */
 
@@ -53,10 +54,11 @@ bool imp_has_inference_flag(const imp_job *job);
 sluice_status imp_detect_exported_tables(imp_job *job, sluice_error *err);
 /* Takes that file out again. If the other inputs are the export's, gives them their types and sets job->exported. */
 sluice_status imp_open_export(imp_job *job, sluice_error *err);
-/* Sets is_exported of an export's CSV files, and has_text_marks if it declares marks. Its schema file lies beside them, or has reached a host as one
- * more input with a type, which this takes out again. */
+/* Sets `exported` of an export's CSV and JSON Lines files. For CSV it also sets is_exported, and has_text_marks if the export declares
+ * marks. Its schema file lies beside them, or has reached a host as one more input with a type, which this takes out again. */
 sluice_status imp_find_text_marks(imp_job *job, sluice_error *err);
-sluice_status imp_add_mark_declarations(imp_job *job, sluice_error *err);          /* those inputs, for a host */
+st_type imp_find_exported_type(const imp_table *table, uint32_t column);  /* WK_UNTYPED if no export declares one */
+sluice_status imp_add_mark_declarations(imp_job *job, sluice_error *err); /* those inputs, for a host */
 sluice_status imp_export_plan(imp_job *job, bool *ret_planned, sluice_error *err); /* job->plan, if it is an export */
 
 /* ---- evolve.c ---- */

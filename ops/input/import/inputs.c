@@ -20,7 +20,7 @@ typedef struct candidate {
     co_load_input input;
     pf_found found;
     const char *type;    /* as given, or the name that an import starts from */
-    const char *columns; /* its directories named COLUMN=VALUE */
+    const char *columns; /* its directories named COLUMN=VALUE, the innermost first */
     size_t position;
     int64_t modified_ns; /* of a local file that was compared with its namesake; else 0 */
     const char *skipped; /* the reason; NULL: it is read */
@@ -61,18 +61,20 @@ static bool is_leftover(const char *path)
            has_extension(name, LEFTOVER_EXTENSIONS);
 }
 
-/* The directories named COLUMN=VALUE directly above a file. */
+/* The directories named COLUMN=VALUE above a file, from the innermost on, and each with a slash after it. */
 static const char *columns_of(imp_job *job, const char *path)
 {
-    const char *name = pf_path_name(path), *start = name;
+    const char *start = pf_path_name(path), *columns = "";
 
     for (const char *slash; (slash = pf_path_separator_before(path, start));) {
-        const char *directory = pf_path_name_before(path, slash);
-        if (!memchr(directory, '=', (size_t)(slash - directory)))
+        start = pf_path_name_before(path, slash);
+        const wk_name directory = {start, (size_t)(slash - start)};
+        if (imp_equals(directory, "..")) /* the file need not lie below the directories before it */
             break;
-        start = directory;
+        if (memchr(start, '=', directory.length))
+            columns = imp_format(job, "%s%.*s/", columns, (int)directory.length, start);
     }
-    return imp_format(job, "%.*s", (int)(name - start), start);
+    return columns;
 }
 
 static sluice_status add_file(void *context, const pf_found *found, sluice_error *err)
@@ -358,7 +360,7 @@ static void skip_renamed(listing *list)
     }
 }
 
-/* One file in two partitions gives different rows, so it is read for each. */
+/* One file in two partitions gives different rows, so it is read for each. A path that only lacks outer directories is a repeat. */
 static void skip_repeats(listing *list)
 {
     const candidate *kept = NULL;
@@ -369,7 +371,7 @@ static void skip_repeats(listing *list)
         candidate *file = &list->files.items[i];
         if (file->skipped || file->found.id[1] == 0)
             continue;
-        if (kept && by_file(kept, file) == 0 && (!*file->columns || strcmp(kept->columns, file->columns) == 0))
+        if (kept && by_file(kept, file) == 0 && strncmp(kept->columns, file->columns, strlen(file->columns)) == 0)
             file->skipped = imp_format(list->job, "already read as %s", kept->found.path);
         else
             kept = file;

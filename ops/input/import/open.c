@@ -43,6 +43,7 @@ sluice_status imp_open(imp_job *job, bool expand, sluice_error *err)
     job->options.input_count = count;
     PF_TRY(imp_keep_skipped_lines(job, err));
     PF_TRY(imp_open_tables(job, err));
+    imp_judge_partitions(job);
     PF_TRY(imp_check_signs(job, err));
     return imp_recall_choices(job, err);
 }
@@ -77,6 +78,13 @@ static sluice_status warn_of_odd_row(imp_job *job, imp_table *table, sluice_erro
     return op_warnings_check(job->call, err); /* before the row fails for another cause, such as an empty key */
 }
 
+static sluice_status warn_of_header(op_call *call, const void *text, sluice_error *err)
+{
+    (void)err;
+    op_warn(call, OP_WARN_HEADER_DOUBTFUL, "warning: %s", (const char *)text);
+    return SLUICE_OK;
+}
+
 /* A load takes the first row for the header, so its values must not become the names of new properties. */
 static sluice_status check_header(imp_job *job, imp_table *table, sluice_error *err)
 {
@@ -94,8 +102,14 @@ static sluice_status check_header(imp_job *job, imp_table *table, sluice_error *
     const char *remedy = "if it is data, add --no-header --columns A,B, and otherwise --header each";
     if (!job->as_loaded)
         return imp_fail(table, table->dialect.skip_lines + 1, SLUICE_INPUT_SYNTAX, remedy, err, "%s", doubt);
-    op_warn(job->call, OP_WARN_HEADER_DOUBTFUL, "warning: %s: %s; %s", table->given.path, doubt, remedy);
-    return SLUICE_OK;
+    const char *text = imp_format(job, "%s: %s", table->given.path, doubt);
+    const bool is_first_refusal = job->call->warnings && op_refuses(job->call, OP_WARN_HEADER_DOUBTFUL) &&
+                                  op_warnings_check(job->call, NULL) == SLUICE_OK;
+    if (!is_first_refusal)
+        return warn_of_header(job->call, imp_format(job, "%s; %s", text, remedy), err);
+    const sluice_status status = op_warnings_try(job->call, warn_of_header, text, err);
+    pf_hint(err, "%s", remedy);
+    return status;
 }
 
 /* Once the header rows are known. */

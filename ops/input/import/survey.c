@@ -435,7 +435,16 @@ static const char *choose_point_suffix(imp_job *job, const imp_field *field, con
     return heading->array && has_braced_values(field) ? type : "";
 }
 
-/* The column's heading, with the type that --type states for it. That overrides the type of a typed file too. */
+/* Does a load add this property for a column that the schema file of an export declares? */
+static bool adds_exported_column(const imp_job *job, const imp_group *group, uint32_t column)
+{
+    const st_type_def *known = group->type->known;
+
+    return job->as_loaded && imp_find_exported_type(group->source->table, column) != WK_UNTYPED &&
+           (!known || st_type_find_property(known, group->fields[column].property->name) < 0);
+}
+
+/* The column's heading, with the type that --type or an export states for it. That overrides the type of a typed file too. */
 static wk_heading find_heading(imp_job *job, const imp_group *group, uint32_t column)
 {
     const imp_table *table = group->source->table;
@@ -443,6 +452,10 @@ static wk_heading find_heading(imp_job *job, const imp_group *group, uint32_t co
     const imp_property *property = group->fields[column].property;
     const wk_column_type given = imp_find_column_type(job, table, column, group->type->name, property->name);
 
+    if (!given.item.text && !own.typed && adds_exported_column(job, group, column)) {
+        const char *exported = imp_format(job, ":%s", st_type_name(imp_find_exported_type(table, column)));
+        return wk_heading_split(exported, strlen(exported));
+    }
     if (!given.item.text || given.is_found || (!given.is_stated && wk_heading_type(&own, &(st_type){0})))
         return own;
     const char *text = imp_format(job, "%s", given.heading);
