@@ -107,6 +107,8 @@ static void arrays_are_released_by_any_thread(void **state)
     pthread_t thread;
     (void)lib_commit(fixture->graph, "{\"op\":\"insert\",\"node\":\"Person\",\"key\":1}\n");
     (void)lib_commit(fixture->graph, "{\"op\":\"insert\",\"node\":\"Person\",\"key\":2}\n");
+    /* An updated row is in another fragment, and so in another batch. */
+    (void)lib_commit(fixture->graph, "{\"op\":\"update\",\"node\":\"Person\",\"key\":1,\"set\":{\"name\":\"a\"}}\n");
     ASSERT_OK(sluice_snapshot_open(fixture->graph, NULL, NULL, &snapshot, &err));
     ASSERT_OK(sluice_scan(snapshot, "Person", NULL, &stream, &err));
     for (int i = 0; i < 2; i++) {
