@@ -25,7 +25,10 @@ static sluice_status open_stream(sluice_snapshot *snapshot, const char *type, co
                                  sluice_error *err)
 {
     st_source *source = NULL;
-    PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    if (split)
+        PF_TRY(st_split_source_open(snapshot->snapshot, type, &source, err));
+    else
+        PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
     /* sluice_splits warns once for all splits. */
     const sluice_status status = split ? st_split_check(split, source, err) : warn_of_omitted(snapshot, source, err);
     if (status != SLUICE_OK) {
@@ -96,7 +99,7 @@ sluice_status sluice_splits(sluice_snapshot *snapshot, const char *type, uint32_
         *ret_length = 0;
     LIB_ENTER_SNAPSHOT(snapshot, err);
     PF_TRY(lib_need(type, "the type", err));
-    PF_TRY(st_source_open_given(snapshot->snapshot, type, ST_WANT_ANY, &source, err));
+    PF_TRY(st_split_source_open(snapshot->snapshot, type, &source, err));
     sluice_status status = warn_of_omitted(snapshot, source, err);
     if (status == SLUICE_OK)
         status = st_splits_write(source, count, &lines, err);

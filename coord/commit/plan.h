@@ -28,7 +28,7 @@ sluice_status co_plan_decode(const void *bytes, size_t length, co_read_set *ret_
                              sluice_error *err);
 /* Writes the side file of an intent, and syncs it and the attempt's directory. */
 sluice_status co_plan_write(pf_volume *volume, const co_intent *intent, const pf_buffer *plan, sluice_error *err);
-/* Must recovery publish the trailer too? It must if that has a patch of notes, the mark of an undo, or a merge's replacements. */
+/* Must recovery publish the trailer too? It must if that has a patch of notes, the mark of an undo or revert, or a merge's replacements. */
 bool co_plan_keeps_trailer(const st_delta *delta);
 /* Writes and syncs the second side file, if the plan keeps its trailer. */
 sluice_status co_plan_write_notes(pf_volume *volume, const co_intent *intent, const st_delta *delta, sluice_error *err);

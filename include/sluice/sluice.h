@@ -174,7 +174,8 @@ sluice_status sluice_scan_split(sluice_snapshot *snapshot, const char *type, con
 /* For programs that hand streams to an engine with threads of its own. From now on any thread may read this handle's
  * streams at any time: get_next and calls on the handle wait for each other instead of being refused. A stream does not
  * wait for the callbacks of sluice_neighbors, sluice_diff and sluice_feed_read. `reread` (NULL allowed) is called by a
- * thread that reads a stream again after its end. USAGE: called twice, or a snapshot or feed is open. */
+ * thread that reads a stream again after its end, and that get_next fails. USAGE: called twice, or a snapshot or feed is
+ * open. */
 sluice_status sluice_share_streams(sluice_graph *graph, void (*reread)(void), sluice_error *err);
 
 /* One node as a JSON object. `key` is JSON: a text or number; of several members an array; of a type without key the

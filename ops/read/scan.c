@@ -126,7 +126,10 @@ static bool is_sort_column(const scan_plan *scan, uint32_t column)
 static sluice_status open_source(op_call *call, scan_plan *scan, sluice_error *err)
 {
     scan->source = NULL;
-    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &scan->source, err));
+    if (op_given(call, "split"))
+        PF_TRY(st_split_source_open(call->snapshot, op_text(call, "type"), &scan->source, err));
+    else
+        PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &scan->source, err));
     PF_TRY(st_source_describe_as(scan->source, scan->form, err));
     return st_source_where(scan->source, op_text(call, "where"), scan->parameters, &scan->where, err);
 }

@@ -33,7 +33,7 @@ static sluice_status run_splits(op_call *call, sluice_error *err)
     sluice_status status;
 
     PF_TRY(op_pin(call, err));
-    PF_TRY(st_source_open_given(call->snapshot, op_text(call, "type"), ST_WANT_ANY, &source, err));
+    PF_TRY(st_split_source_open(call->snapshot, op_text(call, "type"), &source, err));
     PF_GOTO(status, done, st_source_describe(source, err));
     op_warn_of_omitted(call, source);
     PF_GOTO(status, done, st_splits_write(source, count < UINT32_MAX ? (uint32_t)count : UINT32_MAX, &lines, err));

@@ -24,6 +24,13 @@ static const st_field split_fields[] = {
     {0},
 };
 
+sluice_status st_split_source_open(st_snapshot *snapshot, const char *name, st_source **ret_source, sluice_error *err)
+{
+    st_snapshot *stored = NULL;
+    PF_TRY(st_snapshot_as_stored(snapshot, &stored, err));
+    return st_source_open_given(stored, name, ST_WANT_ANY, ret_source, err);
+}
+
 static uint64_t identity_of(const st_source *source)
 {
     if (source->type)
@@ -59,6 +66,7 @@ sluice_status st_splits_write(st_source *source, uint32_t count, pf_buffer *line
                       .table = identity_of(source)};
     st_split all = {0};
     uint32_t fragments = 0;
+    PF_ASSERT(snapshot->is_as_stored);
     PF_TRY(st_source_fragments(source, &fragments, err));
     PF_TRY(extend(&all, source, fragments, err));
     uint64_t rest = all.bytes;
@@ -172,6 +180,7 @@ sluice_status st_split_check(const st_split *split, st_source *source, sluice_er
     uint32_t fragments = 0;
     st_split found = {.end = split->first};
     const uint64_t as_spelled = pf_xxh64_of(source->name, strlen(source->name)); /* in the splits of 0.6.0 */
+    PF_ASSERT(source->snapshot->is_as_stored);
     if (split->table != identity_of(source) && split->table != as_spelled)
         return refuse("the split is of another type", err);
     PF_TRY(st_source_fragments(source, &fragments, err));

@@ -1,7 +1,7 @@
 /*
  * Splits: the scan of one source, divided among several readers.
  *
- * A split is a range of the source's fragments at one commit. Their list is the same in every process, so
+ * A split is a range of the source's stored fragments at one commit. Their list is the same in every process and release, so
  * the splits of one call hold each row once and share no fragment. A split is a JSON text that pins nothing: its reader
  * pins the commit again.
  */
@@ -21,6 +21,8 @@ typedef struct st_split {
     uint64_t rows, bytes; /* live rows, also of other labels, and the plain size of the fragments that have any */
 } st_split;
 
+/* st_source_open_given for the source whose splits are made or read. Its fragments are the stored ones. */
+sluice_status st_split_source_open(st_snapshot *snapshot, const char *name, st_source **ret_source, sluice_error *err);
 /* Appends at least one split and at most `count`, of about equal bytes, one a line. 0: one for each ST_SPLIT_BYTES. */
 sluice_status st_splits_write(st_source *source, uint32_t count, pf_buffer *lines, sluice_error *err);
 /* USAGE: the text is not a split of the graph with this id. */

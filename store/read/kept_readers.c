@@ -123,7 +123,7 @@ static void release_readers(void *data)
 /* NULL: nothing is kept for this snapshot. */
 static kept_readers *all_of(const st_snapshot *snapshot)
 {
-    if (snapshot->recast || snapshot->is_empty)
+    if (snapshot->recast || snapshot->is_empty || snapshot->is_as_stored)
         return NULL;
     return st_graph_keep(snapshot->graph, ST_KEPT_READERS, sizeof(kept_readers), release_readers);
 }

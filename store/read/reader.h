@@ -21,6 +21,8 @@ struct st_snapshot {
     uint64_t branch; /* the incarnation by whose name it was opened; 0: none */
     struct st_table_reader **readers;
     uint32_t reader_count;
+    bool is_as_stored;      /* its readers make no tails, and are not kept */
+    st_snapshot *as_stored; /* owned; NULL until st_snapshot_as_stored is called */
 };
 
 typedef struct st_opened_run { /* a run of one fragment, as it is at hand */
@@ -74,6 +76,9 @@ struct st_table_reader {
     struct st_merged_keys *merged; /* one for each use that was probed */
     st_read_ahead ahead;           /* of the detached scans */
 };
+
+/* The same commit, with the fragments of the stored lists instead of tails (store/state/tail.h). `snapshot` owns it. */
+sluice_status st_snapshot_as_stored(st_snapshot *snapshot, st_snapshot **ret_stored, sluice_error *err);
 
 /* NULL if the fragment has no such run. */
 const st_run_ref *st_named_run(const st_edit_add *add, st_run_use use, uint32_t unique);

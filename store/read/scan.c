@@ -174,7 +174,10 @@ sluice_status st_scan_open(st_snapshot *snapshot, const st_type_def *type, const
     if (snapshot->recast) /* its readers may show uncommitted changes (st_reader_hide) */
         return st_scan_open_kept(snapshot, type, columns, count, true, ret_scan, err);
     PF_TRY(scan_new(snapshot, type, columns, count, &scan, err));
-    sluice_status status = st_table_list_with_tails(snapshot->graph, snapshot->view, type->table, &scan->own, err);
+    sluice_status status =
+        snapshot->is_as_stored
+            ? st_table_materialise(snapshot->graph, snapshot->view, type->table, &scan->own, err)
+            : st_table_list_with_tails(snapshot->graph, snapshot->view, type->table, &scan->own, err);
     if (status != SLUICE_OK) {
         st_scan_close(scan);
         return status;

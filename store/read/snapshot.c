@@ -262,6 +262,20 @@ sluice_status st_snapshot_recast(st_snapshot *from, st_schema *schema, st_snapsh
     return SLUICE_OK;
 }
 
+sluice_status st_snapshot_as_stored(st_snapshot *snapshot, st_snapshot **ret_stored, sluice_error *err)
+{
+    if (!snapshot->as_stored) {
+        snapshot->as_stored = malloc(sizeof *snapshot->as_stored);
+        if (!snapshot->as_stored)
+            return pf_fail_memory(err);
+        *snapshot->as_stored = (st_snapshot){
+            .graph = snapshot->graph, .view = snapshot->view, .branch = snapshot->branch, .is_as_stored = true};
+        snapshot->view->shares++;
+    }
+    *ret_stored = snapshot->as_stored;
+    return SLUICE_OK;
+}
+
 sluice_status st_snapshot_open_commit(st_graph *graph, const st_reach *place, st_snapshot **ret_snapshot,
                                       sluice_error *err)
 {
@@ -340,6 +354,7 @@ void st_snapshot_close(st_snapshot *snapshot)
 {
     if (!snapshot)
         return;
+    st_snapshot_close(snapshot->as_stored);
     st_snapshot_close_readers(snapshot);
     st_directories_trim(st_graph_volume(snapshot->graph));
     free(snapshot->readers);

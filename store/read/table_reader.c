@@ -199,7 +199,7 @@ static sluice_status reader_new(st_snapshot *snapshot, uint64_t table, st_table_
                                 .incarnation = snapshot->view->incarnation,
                                 .table = table};
     sluice_status status = st_table_materialise(snapshot->graph, snapshot->view, table, &reader->list, err);
-    if (status == SLUICE_OK)
+    if (status == SLUICE_OK && !snapshot->is_as_stored)
         status = st_tail_grow(&reader->tail, &reader->list, 0, err);
     if (status == SLUICE_OK) {
         reader->opened = calloc((size_t)reader->list.count + 1, sizeof(*reader->opened));
