@@ -11,13 +11,19 @@
  * five of them must work at once. */
 #define MANY_PROCESSORS 8u
 
-/* Builds with failpoints always ask, so that tests take the same path on every machine. */
+/* Builds with failpoints do not count, so that tests take the same path on every machine. */
+static unsigned count_processors(void)
+{
+    if (SLUICE_FAILPOINTS)
+        return (unsigned)pf_test_switch("SLUICE_TEST_QUEUE_PROCESSORS", MANY_PROCESSORS);
+    return pf_processors();
+}
+
 bool co_encoding_pays(co_encoder *encoder, uint32_t guests)
 {
     if (encoder->processors == 0)
-        encoder->processors = pf_processors();
-    const bool pays = encoder->processors > guests || encoder->processors >= MANY_PROCESSORS;
-    return pf_test_switch("SLUICE_TEST_ENCODED_PLANS", pays || SLUICE_FAILPOINTS) != 0;
+        encoder->processors = count_processors();
+    return encoder->processors > guests || encoder->processors >= MANY_PROCESSORS;
 }
 
 static void forget_schema(co_encoder *encoder)

@@ -95,6 +95,9 @@ static void start(crowd *all, unsigned writer)
     assert_true(child >= 0);
     if (child == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        /* Leaders with one processor plan for their members, and the others ask for encoded plans. */
+        if (setenv("SLUICE_TEST_QUEUE_PROCESSORS", writer % 2 ? "1" : "8", 1) != 0)
+            _exit(1);
         if (writer < all->writers / 2 || !enter_namespace(all, writer))
             all->pids[writer] = getpid();
         run_writer(all, writer);

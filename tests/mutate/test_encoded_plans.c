@@ -149,6 +149,22 @@ static void a_plan_for_an_old_schema_gives_way_to_the_text(void **state)
     mutate_expect(s->graph, "P", "[1,\"one\",null]\n[2,null,null]\n[3,null,4]\n[999,null,null]\n");
 }
 
+/* No reply can say so, since the old schema gives it no plan to offer. */
+static void a_member_notices_that_the_schema_has_grown(void **state)
+{
+    static const char text[] = SCHEMA(",\"a\":\"int64?\"");
+    scene *s = *state;
+    sluice_error err = {0};
+    const co_schema_request request = {
+        .text = text, .length = sizeof text - 1, .file = "schema", .operation = pf_id_new()};
+    assert_true(encode(s, INSERT_P("\"id\":3")));
+    ASSERT_OK(co_schema_apply(s->graph, &request, &(co_receipt){0}, &err));
+    assert_false(encode(s, INSERT_P("\"id\":3,\"a\":4")));
+    assert_true(encode(s, INSERT_P("\"id\":3,\"a\":4")));
+    assert_int_equal(offer(s).inserted, 1);
+    mutate_expect(s->graph, "P", "[1,\"one\",null]\n[2,null,null]\n[3,null,4]\n");
+}
+
 static void what_needs_stored_rows_gets_no_plan(void **state)
 {
     static const char *const texts[] = {
@@ -180,12 +196,12 @@ static const co_encoder *encoder_of(const crowd *all, unsigned writer)
     return &((const co_combiner *)st_graph_kept(all->graphs[writer], ST_KEPT_QUEUE)->data)->encoder;
 }
 
-static void run_crowd(bool has_processors)
+static void run_crowd(const char *processors, bool is_encoded)
 {
     sluice_error err = {0};
     pf_volume *volume = NULL;
     crowd all = {.context = &all};
-    assert_int_equal(setenv("SLUICE_TEST_ENCODED_PLANS", has_processors ? "1" : "0", 1), 0);
+    assert_int_equal(setenv("SLUICE_TEST_QUEUE_PROCESSORS", processors, 1), 0);
     pf_sim_world_install(1);
     ASSERT_OK(pf_sim_disk_new(1, &all.disk, &err));
     ASSERT_OK(pf_sim_actor(all.disk, "g", &volume, &err));
@@ -194,7 +210,7 @@ static void run_crowd(bool has_processors)
     for (unsigned round = 0; round < 3; round++)
         crowd_run_round(&all);
     for (unsigned writer = CROWD_FIRST; writer < CROWD_LEADER; writer++) {
-        assert_int_equal(encoder_of(&all, writer)->plan.length > 0, has_processors);
+        assert_int_equal(encoder_of(&all, writer)->plan.length > 0, is_encoded);
         assert_int_equal(encoder_of(&all, writer)->pause, 0); /* so the leader has adopted it */
     }
     crowd_expect_no_failure(&all);
@@ -202,16 +218,24 @@ static void run_crowd(bool has_processors)
     (void)crowd_check(&all);
     pf_sim_disk_free(all.disk);
     pf_sim_world_remove();
-    assert_int_equal(unsetenv("SLUICE_TEST_ENCODED_PLANS"), 0);
+    assert_int_equal(unsetenv("SLUICE_TEST_QUEUE_PROCESSORS"), 0);
 }
 
-static void busy_members_encode_their_rows_if_their_leader_asks(void **state)
+static void busy_members_encode_their_rows_if_each_has_a_processor(void **state)
 {
     (void)state;
     if (!SLUICE_FAILPOINTS)
         skip();
-    run_crowd(true);
-    run_crowd(false);
+    static_assert(CROWD_WRITERS == 5);
+    run_crowd("5", true);
+    run_crowd("4", false);
+}
+
+static void eight_processors_suffice_for_any_crowd(void **state)
+{
+    (void)state;
+    assert_true(co_encoding_pays(&(co_encoder){.processors = 8}, CO_QUEUE_SLOTS));
+    assert_false(co_encoding_pays(&(co_encoder){.processors = 7}, CO_QUEUE_SLOTS));
 }
 
 int main(void)
@@ -221,9 +245,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_key_and_a_value_that_were_deleted_are_absent, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_plan_whose_reads_do_not_hold_gives_way_to_the_text, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_plan_for_an_old_schema_gives_way_to_the_text, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_member_notices_that_the_schema_has_grown, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_needs_stored_rows_gets_no_plan, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_truncated_plan_commits_nothing_of_itself, set_up, tear_down),
-        cmocka_unit_test(busy_members_encode_their_rows_if_their_leader_asks),
+        cmocka_unit_test(busy_members_encode_their_rows_if_each_has_a_processor),
+        cmocka_unit_test(eight_processors_suffice_for_any_crowd),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
