@@ -102,6 +102,23 @@ class Rewrite(ProgramTest):
         self.assertEqual(self.state(), ([(1, 12, "n"), (2, 20, "n"), (4, 40, "n")], [(12, 20), (40, 12)]))
         self.clean()
 
+    def test_a_tail_that_grows_meanwhile_is_rewritten_with_its_new_rows(self) -> None:
+        def insert(key: int) -> dict:
+            return {"op": "insert", "node": "P", "set": {"id": key, "code": f"{key}0"}}
+
+        self.mutate(insert(4))
+        self.mutate(insert(5))
+        process = self.start(*APPLY, env={"SLUICE_FAILPOINT": "schema.after_rewrite=stop@*"})
+        for changes in ([insert(6)], [insert(7), {"op": "delete", "node": "P", "key": 5}], []):
+            stopped = self.stopped_process(process)
+            if changes:
+                self.mutate(*changes)
+            os.kill(stopped, signal.SIGCONT)
+        self.assertEqual(self.finish(process).code, 0)
+        nodes = [(key, 10 * key, "n") for key in (1, 2, 3, 4, 6, 7)]
+        self.assertEqual(self.state(), (nodes, [(10, 20), (20, 30)]))
+        self.clean()
+
     def test_a_load_evolves_from_the_schema_that_another_writer_has_made(self) -> None:
         self.write("a.csv", "id,code,a\n4,x,1\n")
         process = self.start("load", "G", "P=a.csv", "--evolve", "--ignore-unknown", "--dry-run")

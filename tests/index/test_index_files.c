@@ -9,6 +9,7 @@
 #include "coord/gc/gc.h"
 #include "store/arrow/list.h"
 #include "store/index/files.h"
+#include "store/index/internal.h"
 #include "store/index/sorted.h"
 #include "store/state/init.h"
 #include "tests/support/graph_fixture.h"
@@ -307,6 +308,45 @@ static void a_handle_opens_a_file_once(void **state)
     pf_sim_disk_free(w.disk);
 }
 
+/* Inserts a row, and opens the index of the table's tail. */
+static st_index_file *grow_tail(const world *w, unsigned id)
+{
+    sluice_error err = {0};
+    wk_executor executor = {.workers = 1, .epoch = pf_id_new()};
+    st_snapshot *head = NULL;
+    st_table_reader *reader = NULL;
+    st_index_file *file = NULL;
+    char text[80];
+    const int length =
+        snprintf(text, sizeof text, "{\"op\":\"insert\",\"node\":\"T\",\"set\":{\"id\":%u,\"v\":1}}\n", id);
+    ASSERT_OK(co_mutate_text(w->graph, &(co_mutate_options){.path = "-"}, &executor, text, (size_t)length,
+                             &(co_mutate_result){0}, &err));
+    ASSERT_OK(st_snapshot_open(w->graph, NULL, NULL, &head, &err));
+    ASSERT_OK(st_table_reader_get(head, st_snapshot_view(head)->schema->types->table, &reader, &err));
+    assert_int_equal(st_table_reader_fragments(reader), 2);
+    ASSERT_OK(st_index_open_or_build(&w->index, &st_table_reader_list(reader)->fragments[1].fragment, &file, &err));
+    st_snapshot_close(head);
+    return file;
+}
+
+static void a_handle_keeps_only_the_index_of_the_longest_tail(void **state)
+{
+    world w;
+    (void)state;
+    make_world(&w, "int64", 64, "1000");
+    st_index_file *shorter = grow_tail(&w, 100);
+    for (unsigned id = 101; id < 104; id++) {
+        assert_int_equal(shorter->shares, 1);
+        st_index_file *longer = grow_tail(&w, id);
+        assert_int_equal(shorter->shares, 0);
+        st_index_close(shorter);
+        shorter = longer;
+    }
+    st_index_close(shorter);
+    close_world(&w);
+    pf_sim_disk_free(w.disk);
+}
+
 /* ---- damage ---- */
 
 static void flip(const world *w, uint64_t offset)
@@ -476,6 +516,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(candidates_are_the_rows_that_a_scan_finds),
                                        cmocka_unit_test(a_handle_opens_a_file_once),
+                                       cmocka_unit_test(a_handle_keeps_only_the_index_of_the_longest_tail),
                                        cmocka_unit_test(any_damaged_byte_is_detected_and_changes_no_answer),
                                        cmocka_unit_test(a_reader_that_needs_a_file_builds_it),
                                        cmocka_unit_test(a_build_that_dies_or_fails_at_any_call_leaves_no_damage),
