@@ -84,6 +84,7 @@ typedef struct mut_known { /* mutate_known.c */
     pf_number_map facts; /* from a hash to an address in the arena */
     pf_buffer scratch;
     st_elements rows;
+    st_held_kinds *kinds; /* as in st_name; in the arena */
 } mut_known;
 
 typedef struct mut_binder {

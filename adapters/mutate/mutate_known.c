@@ -10,6 +10,7 @@
 #include "adapters/mutate/mutate_bind.h"
 #include "coord/read_set/rule_reads.h"
 #include "store/format/mix.h"
+#include "store/labels/bare_names.h"
 #include "store/labels/element_text.h"
 #include "store/read/schema_search.h"
 #include "store/read/semi_join.h"
@@ -245,6 +246,8 @@ static sluice_status follow_value(mut_binder *binder, mut_element *element, cons
     if (!st_canonical_has_null(st_bytes_of(&known->scratch))) {
         PF_TRY(get_fact(known, ELEMENT_WITH_VALUE, (uintptr_t)rule, st_bytes_of(&known->scratch), &value, err));
         value->element = element;
+        known->kinds[rule - binder->job->schema->rules].written |=
+            st_bare_kind_of_json(st_node_member(values, rule->properties[0]));
     }
     mut_held *held = find_held(element, rule);
     if (!held) {
@@ -368,6 +371,8 @@ static sluice_status begin_following(mut_binder *binder, bool edges, sluice_erro
     if (binder->known.follows[edges])
         return SLUICE_OK;
     binder->known.follows[edges] = true;
+    if (!binder->known.kinds)
+        PF_TRY(PF_ARENA_NEW(&binder->known.arena, binder->known.kinds, binder->job->schema->rule_count + 1, err));
     for (uint32_t record = 1; record < binder->job->record; record++) {
         const st_node *values = NULL;
         mut_written given;
@@ -505,7 +510,14 @@ static sluice_status search_value(void *context, const st_rule *rule, st_datum v
 static st_name make_name(const search *sought, const st_node *json, st_name_form form)
 {
     const mut_binder *binder = sought->binder;
-    return (st_name){binder->job->schema, sought->scope, json, form, binder->reads_points, .grown = binder->schema};
+    return (st_name){binder->job->schema,
+                     sought->scope,
+                     json,
+                     form,
+                     binder->reads_points,
+                     .grown = binder->schema,
+                     .snapshot = binder->job->write->base,
+                     .held_kinds = binder->known.kinds};
 }
 
 static sluice_status each_value(search *sought, const st_node *json, st_name_form form, st_name_value_fn *each,

@@ -1,12 +1,15 @@
 /* The property that a bare name means (bare_names.h). */
 #include "store/labels/bare_names.h"
 #include "store/element/identify.h"
+#include "store/labels/first_value.h"
+#include "store/read/extra_order.h"
 #include "store/schema/extra.h"
 #include <ctype.h>
 
 /* ---- kinds ---- */
 
 enum { KIND_STRING = 1, KIND_NUMBER = 2, KIND_BOOL = 4, KIND_TIME = 8, KIND_LIST = 16 };
+enum { NO_STRING = KIND_NUMBER | KIND_BOOL | KIND_TIME | KIND_LIST };
 
 enum {
     NO_FIT,
@@ -41,6 +44,15 @@ uint8_t st_bare_kind_of(st_type type)
     if (type == ST_DATE || type == ST_TIMESTAMP)
         return KIND_TIME;
     return type == ST_BOOL ? KIND_BOOL : KIND_STRING;
+}
+
+uint8_t st_bare_kind_of_json(const st_node *value)
+{
+    if (value->kind == ST_NODE_NULL)
+        return 0;
+    if (value->kind == ST_NODE_STRING)
+        return KIND_STRING;
+    return value->kind == ST_NODE_NUMBER ? KIND_NUMBER : NO_STRING;
 }
 
 /* Nan parses as a float, but is more likely a name. */
@@ -133,17 +145,67 @@ static unsigned find_column_kinds(const st_name *name, const st_rule *rule)
     return kinds;
 }
 
+static unsigned fit_kinds(const st_name *name, unsigned kinds)
+{
+    if (kinds == 0)
+        return MAY_FIT;
+    if (kinds & kind_of_name(name))
+        return FITS_EXACTLY;
+    return (kinds & KIND_STRING) && name->value->kind == ST_NODE_STRING ? FITS_AS_TEXT : NO_FIT;
+}
+
 static unsigned fit_columns(const st_name *name, const st_rule *rule)
 {
     unsigned kinds = name->given_kinds ? name->given_kinds[rule - name->schema->rules] : 0;
 
     if (kinds == 0)
         kinds = find_column_kinds(name, rule);
-    if (kinds == 0)
-        return MAY_FIT;
-    if (kinds & kind_of_name(name))
-        return FITS_EXACTLY;
-    return (kinds & KIND_STRING) && name->value->kind == ST_NODE_STRING ? FITS_AS_TEXT : NO_FIT;
+    return fit_kinds(name, kinds);
+}
+
+/* ---- the kinds of stored values ---- */
+
+/* Adds those that the type's rows have for the property. The rows of other labels count too, which can only cause a refusal. */
+static sluice_status add_stored_kinds(st_snapshot *snapshot, const st_type_def *type, const char *name, uint8_t *kinds,
+                                      sluice_error *err)
+{
+    const int property = st_visible_property(type, name);
+    st_table_reader *reader = NULL;
+    st_spilled_kinds spilled;
+    bool is_empty = true;
+
+    PF_TRY(st_table_reader_get(snapshot, type->table, &reader, err));
+    PF_TRY(st_find_spilled_kinds(reader, name, &spilled, err));
+    if (spilled.has_numbers)
+        *kinds |= KIND_NUMBER;
+    if (spilled.has_strings)
+        *kinds |= KIND_STRING;
+    if (spilled.has_others)
+        *kinds |= NO_STRING;
+    if (property >= 0)
+        PF_TRY(st_column_is_empty(snapshot, type->table, (uint32_t)property, &is_empty, err));
+    if (is_empty)
+        return SLUICE_OK;
+    const st_type column = type->properties[property].type;
+    *kinds |= column == ST_JSON ? KIND_STRING | NO_STRING : st_bare_kind_of(column);
+    return SLUICE_OK;
+}
+
+/* Sets each->held. A property without values has strings, like the column that a constraint adds for it. */
+static sluice_status find_held_kinds(const st_name *name, st_bare_rule *each, sluice_error *err)
+{
+    const st_schema *schema = st_snapshot_view(name->snapshot)->schema;
+    const st_rule *rule = each->rule;
+    st_held_kinds own = {0}, *held = name->held_kinds ? &name->held_kinds[rule - name->schema->rules] : &own;
+
+    for (uint32_t i = 0; !held->is_read && i < schema->type_count; i++)
+        if (st_rule_reaches(rule, &schema->types[i]))
+            PF_TRY(add_stored_kinds(name->snapshot, &schema->types[i], rule->properties[0], &held->stored, err));
+    held->is_read = true;
+    each->held = held->stored | held->written;
+    if (each->held == 0)
+        each->held = KIND_STRING;
+    return SLUICE_OK;
 }
 
 /* ---- foreign keys ---- */
@@ -235,7 +297,9 @@ static const st_rule *find_best_fit(const st_name *name, st_bare_rule *first, st
     unsigned best = FITS_AS_TEXT;
 
     for (st_bare_rule *each = first; each < end; each++) {
-        each->fit = each->role == ST_BARE_RIVAL ? fit_columns(name, each->rule) : NO_FIT;
+        each->fit = NO_FIT;
+        if (each->role == ST_BARE_RIVAL)
+            each->fit = each->held ? fit_kinds(name, each->held) : fit_columns(name, each->rule);
         if (each->fit == FITS_EXACTLY)
             best = FITS_EXACTLY;
     }
@@ -293,6 +357,27 @@ static bool decide_group(const st_name *name, st_bare_rule *first, st_bare_rule 
     return false;
 }
 
+/* Decides again if the name is in doubt because the columns of a rival show no kind. Only such a name costs a read of values. */
+static sluice_status decide_by_values(const st_name *name, st_bare_rule *first, st_bare_rule *end, sluice_error *err)
+{
+    bool knows_more = false;
+
+    for (st_bare_rule *each = first; name->snapshot && each < end; each++) {
+        if (each->role != ST_BARE_RIVAL || each->fit != MAY_FIT)
+            continue;
+        PF_TRY(find_held_kinds(name, each, err));
+        knows_more = true;
+    }
+    if (!knows_more)
+        return SLUICE_OK;
+    for (st_bare_rule *each = first; each < end; each++) {
+        each->role = ST_BARE_UNUSED;
+        each->other = NULL;
+    }
+    (void)decide_group(name, first, end);
+    return SLUICE_OK;
+}
+
 /* Prefers one whose columns have the name's kind. */
 static const char *find_displaced_by(const st_name *name, const st_rule *key)
 {
@@ -347,10 +432,9 @@ static int compare_groups(const void *a, const void *b)
     return (left->rule > right->rule) - (left->rule < right->rule);
 }
 
-bool st_bare_decide(const st_name *name, st_bare_rules *rules)
+sluice_status st_bare_decide(const st_name *name, st_bare_rules *rules, bool *ret_means_key, sluice_error *err)
 {
-    bool means_key = false;
-
+    *ret_means_key = false;
     if (!name->scope->type && name->scope->count == 0 && rules->count > 1) {
         for (size_t i = 0; i < rules->count; i++)
             rules->items[i].group = hash_labels(&rules->items[i].rule->scope);
@@ -359,7 +443,10 @@ bool st_bare_decide(const st_name *name, st_bare_rules *rules)
     for (size_t first = 0, end = 0; first < rules->count; first = end) {
         while (end < rules->count && rules->items[end].group == rules->items[first].group)
             end++;
-        means_key |= decide_group(name, rules->items + first, rules->items + end);
+        if (decide_group(name, rules->items + first, rules->items + end))
+            *ret_means_key = true;
+        else
+            PF_TRY(decide_by_values(name, rules->items + first, rules->items + end, err));
     }
-    return means_key;
+    return SLUICE_OK;
 }

@@ -59,7 +59,9 @@ static sluice_status read_as(reading *state, const st_rule *rule, sluice_error *
 static sluice_status read_bare(reading *state, st_bare_rules *rules, sluice_error *err)
 {
     st_name *name = state->name;
-    name->is_understood |= st_bare_decide(name, rules);
+    bool means_key = false;
+    PF_TRY(st_bare_decide(name, rules, &means_key, err));
+    name->is_understood |= means_key;
     for (size_t i = 0; i < rules->count; i++)
         if (rules->items[i].role == ST_BARE_MEANT)
             PF_TRY(read_as(state, rules->items[i].rule, err));
@@ -291,8 +293,12 @@ static sluice_status parse_and_find(name_search *search, sluice_error *err)
         st_tree_parse(search->name, search->length, ST_JSON_VALUE_NODES, &tree, &(const char *){0}, &(uint64_t){0},
                       NULL) == SLUICE_RESOURCE_LIMIT)
         return pf_fail_memory(err);
-    st_name name = {search->schema, search->naming->scope, tree ? st_tree_root(tree) : &text,
-                    tree ? ST_NAME_JSON : ST_NAME_TEXT, .has_points = st_schema_has_points(search->schema)};
+    st_name name = {search->schema,
+                    search->naming->scope,
+                    tree ? st_tree_root(tree) : &text,
+                    tree ? ST_NAME_JSON : ST_NAME_TEXT,
+                    .has_points = st_schema_has_points(search->schema),
+                    .snapshot = search->naming->snapshot};
     const sluice_status status = find_node(search, &name, err);
     st_tree_free(tree);
     return status;

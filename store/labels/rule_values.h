@@ -78,6 +78,11 @@ sluice_status st_node_find(const st_naming *naming, const char *name, size_t len
 /* With ST_NAME_PROPERTIES, the object may have other properties than a constraint's. */
 typedef enum st_name_form { ST_NAME_TEXT, ST_NAME_JSON, ST_NAME_PROPERTIES } st_name_form;
 
+typedef struct st_held_kinds { /* of the values under one rule, as st_bare_kind_of gives them */
+    uint8_t stored, written;   /* in the snapshot; by the write so far, which its caller notes */
+    bool is_read;              /* `stored` is known */
+} st_held_kinds;
+
 typedef struct st_name {
     const st_schema *schema;
     const st_scope *scope;
@@ -88,6 +93,8 @@ typedef struct st_name {
     const char *respelled;  /* optional: the standard text of a bare value that is in its input's declared format */
     /* Optional, by rule: st_bare_kind_of the values that the write gives. Unless that is 0, it overrides the columns. */
     const uint8_t *given_kinds;
+    st_snapshot *snapshot;     /* optional: its values show the kinds that the columns do not */
+    st_held_kinds *held_kinds; /* optional, by rule: spares later names the reading of those values */
 
     bool is_found;      /* the caller has a node by now */
     bool is_understood; /* the name has the form of a declared key or a unique value */

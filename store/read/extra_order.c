@@ -64,6 +64,37 @@ int st_compare_member_entries(const void *a, const void *b)
     return memcmp(a, b, offsetof(st_member_entry, position));
 }
 
+/* ---- kinds ---- */
+
+static bool has_live_kind(const search *s, uint8_t kind)
+{
+    const st_member_entry least = {.term = {kind}};
+    size_t at = pf_items_lower_bound(s->entries, s->count, sizeof *s->entries, &least, st_compare_member_entries);
+    for (; at < s->count && s->entries[at].term[0] == kind; at++)
+        if (!st_table_reader_row_is_dead(s->reader, s->fragment, s->entries[at].position))
+            return true;
+    return false;
+}
+
+sluice_status st_find_spilled_kinds(st_table_reader *reader, const char *name, st_spilled_kinds *ret_kinds,
+                                    sluice_error *err)
+{
+    search s = {.reader = reader};
+    *ret_kinds = (st_spilled_kinds){0};
+    if (st_extra_column(reader->type) < 0)
+        return SLUICE_OK;
+    for (; s.fragment < reader->list.count; s.fragment++) {
+        if (reader->list.dead_count[s.fragment] == reader->list.fragments[s.fragment].fragment.rows)
+            continue;
+        PF_TRY(st_ordered_members(reader, s.fragment, (st_datum){name, strlen(name)}, &(st_effort){0}, &s.entries,
+                                  &s.count, err));
+        ret_kinds->has_numbers |= has_live_kind(&s, NUMBER);
+        ret_kinds->has_strings |= has_live_kind(&s, STRING);
+        ret_kinds->has_others |= has_live_kind(&s, UNORDERED);
+    }
+    return SLUICE_OK;
+}
+
 /* ---- ranges ---- */
 
 static bool has_ranges(const filter_node *node)

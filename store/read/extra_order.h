@@ -16,6 +16,15 @@
 sluice_status st_select_extra_where(st_table_reader *reader, const st_filter *filter, const st_datum *members,
                                     st_effort *effort, st_row_places *places, sluice_error *err);
 
+typedef struct st_spilled_kinds {
+    bool has_numbers, has_strings;
+    bool has_others; /* or numbers beyond int64 */
+} st_spilled_kinds;
+
+/* The kinds of the values that live rows have spilled under this name. */
+sluice_status st_find_spilled_kinds(st_table_reader *reader, const char *name, st_spilled_kinds *ret_kinds,
+                                    sluice_error *err);
+
 /* ---- between extra_order.c and memos.c ---- */
 
 typedef struct st_member_entry {

@@ -328,11 +328,12 @@ typedef struct bind_state {
     /* Its indexes */
     PF_ARRAY(bind_listed) listed;
     PF_ARRAY(bind_slice) slices;
-    bool *sought_rules;   /* per rule of the base: are elements sought by it? */
-    bool *indexed_rules;  /* per rule of the base: are nodes sought by it? */
-    uint8_t *given_kinds; /* as in st_name, of the inputs of nodes */
-    bool uses_index;      /* for those; otherwise each is found by a probe */
-    bool *sought_types;   /* per type of the base: does the phase `seek` list its relationships, instead of `list`? */
+    bool *sought_rules;        /* per rule of the base: are elements sought by it? */
+    bool *indexed_rules;       /* per rule of the base: are nodes sought by it? */
+    uint8_t *given_kinds;      /* as in st_name, of the inputs of nodes */
+    st_held_kinds *held_kinds; /* as in st_name */
+    bool uses_index;           /* for those; otherwise each is found by a probe */
+    bool *sought_types; /* per type of the base: does the phase `seek` list its relationships, instead of `list`? */
     uint32_t seek_tasks;
     uint32_t partitions[BIND_LISTS];
     bind_index indexes[BIND_CLAIMS];

@@ -208,6 +208,8 @@ static st_name describe_name(const bind_search *search, const bind_end_name *nam
                      .form = name->form,
                      .has_points = bind_reads_point_tags(binder),
                      .given_kinds = binder->given_kinds,
+                     .snapshot = binder->snapshot,
+                     .held_kinds = binder->held_kinds,
                      .respelled = name->respelled[0] ? name->respelled : NULL,
                      .is_found = search->result->type != NULL};
 }

@@ -253,8 +253,13 @@ static sluice_status decide_meaning(const bind_state *binder, const bind_end *en
     const bool is_word = form == TEXT_WORD || form == JSON_WORD;
     const st_node sample = {form == JSON_INTEGER ? ST_NODE_NUMBER : ST_NODE_STRING, .text = is_word ? "x" : "1",
                             .length = 1};
-    st_name name = {binder->base, &end->source->scope, &sample, form >= JSON_WORD ? ST_NAME_JSON : ST_NAME_TEXT,
-                    .given_kinds = binder->given_kinds};
+    st_name name = {binder->base,
+                    &end->source->scope,
+                    &sample,
+                    form >= JSON_WORD ? ST_NAME_JSON : ST_NAME_TEXT,
+                    .given_kinds = binder->given_kinds,
+                    .snapshot = binder->snapshot,
+                    .held_kinds = binder->held_kinds};
 
     PF_TRY(st_name_values(&name, find_in_rule, (void *)&rule, err));
     *ret_meaning = name.is_found && !name.doubt[0] ? MEANT : NOT_MEANT;

@@ -430,6 +430,7 @@ static sluice_status divide_pieces(bind_state *binder, sluice_error *err)
 static sluice_status list_given_kinds(bind_state *binder, sluice_error *err)
 {
     PF_TRY(PF_NEW(binder->given_kinds, binder->base->rule_count, err));
+    PF_TRY(PF_NEW(binder->held_kinds, binder->base->rule_count, err));
     for (const bind_input *input = binder->inputs; input < binder->inputs + binder->input_count; input++)
         for (size_t i = 0; !input->edge && i < input->rules.count; i++) {
             const st_rule *rule = input->rules.items[i];
@@ -477,6 +478,7 @@ void bind_close_inputs(bind_state *binder)
     pf_number_map_free(&binder->source_numbers);
     free(binder->inputs);
     free(binder->given_kinds);
+    free(binder->held_kinds);
     free(binder->pieces.items);
     free(binder->tasks.items);
 }
