@@ -105,6 +105,18 @@ class LoadReading(ProgramTest):  # type: ignore[misc]
             self.done("load", "G", "T=run=5/data/day=2024-01-01", "--op-id", "night")
         self.assertEqual(self.ask("MATCH (t:T) RETURN t.day, t.run"), [(datetime.date(2024, 1, 1), None)])
 
+    def test_a_named_partition_is_not_dropped_silently(self) -> None:
+        self.done("import", "G", self.write("P.csv", "id\n1\n"))
+        os.makedirs(self.path("run=5/d/year=2024"))
+        files = [f"P={self.write(f'run=5/d/year=2024/{key}.csv', f'id\n{key}\n')}" for key in (2, 3)]
+        for given in files, ["P=run=5/d/year=2024"], [*files, "--evolve"]:
+            self.assertIn('"year" fill no property', self.refused(4, "load", "G", *given).err)
+        self.assertEqual(self.done("load", "G", *files, "--allow", "part-skipped").err.count("fill no property"), 1)
+        self.done("load", "G", *files, "--mode", "delete")
+        self.done("load", "G", "P=" + self.write("run=5/d/year=2024/own.csv", "id,year\n4,2024\n"), "--evolve")
+        self.done("load", "G", *files)
+        self.assertEqual(self.ask("MATCH (p:P) RETURN p.year ORDER BY p.id"), [(None,), (2024,), (2024,), (2024,)])
+
     def test_evolve_keeps_the_partitions_that_a_plain_load_keeps(self) -> None:
         os.makedirs(self.path("d/day=2024-01-01"))
         self.write("d/day=2024-01-01/a.csv", "id,v\n1,2\n")

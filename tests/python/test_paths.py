@@ -273,9 +273,9 @@ class Paths(ApiTest):
         self.assertEqual(self.stored(), [("f/day=2/city=x/a.csv", 2)])
 
     def test_a_named_partition_fills_its_property_on_every_route(self) -> None:
-        rows = [("run=a/day=1/a.csv", 1), ("d/Day=2/more/a.jsonl", 2), ("d/day=3/a.arrow", 3), ("d/a.csv", None)]
+        rows = [("run=a/b/day=1/a.csv", 1), ("d/Day=2/more/a.jsonl", 2), ("d/day=3/a.arrow", 3), ("d/a.csv", None)]
         put(*dict(rows))
-        for said in self.routes("run=a/day=1", "d/Day=2/more/a.jsonl", "d/day=3/*", "d/day=3/../a.csv"):
+        for said in self.routes("run=a/b/day=1", "d/Day=2/more/a.jsonl", "d/day=3/*", "d/day=3/../a.csv"):
             self.assertEqual((self.stored(), said), (rows, []))
 
     def test_parquet_takes_partitions_above_other_directories(self) -> None:

@@ -6,10 +6,11 @@
  *   | its property          | it fills that                      | it fills that                                      |
  *   | none, but may add one | it adds the property               | it adds the property, if it is directly above the  |
  *   |                       |                                    | file                                               |
- *   | none                  | a doubt                            | it is only a part of the path                      |
+ *   | none                  | a doubt                            | a doubt, if it is directly above the file          |
  *
+ * Any other directory that the user has spelled out is only a part of the path.
  * Only CSV and JSON add such a property: with a plan, or in a load by label without --ignore-unknown. A name that is new to an open
- * graph counts as a label, also if --evolve makes a type of it. There is no doubt if a typed file has the column itself.
+ * graph counts as a label, also if --evolve makes a type of it. There is no doubt if --evolve or an import takes the column from the file.
  */
 #include "ops/input/formats/partitions.h"
 #include "ops/input/import/record.h"
@@ -134,6 +135,7 @@ typedef struct selection {
     st_schema *schema; /* see read_schema */
     bool has_read_schema;
     co_load_input previous;       /* as it was listed. Its directories have had their warnings */
+    const wk_partition *adjacent; /* those of `previous` that were spelled out directly above the file */
     const wk_partition **last;    /* of the input at hand */
     const wk_partition *unjudged; /* likewise */
 } selection;
@@ -157,31 +159,12 @@ static const char *find_filled_property(const selection *s, const co_load_input 
     return find_property(s->job, s->schema, type, partition->name);
 }
 
-static bool is_typed_file(const co_load_input *input)
+/* JSON shows its columns only in its rows. */
+static bool lists_columns(const co_load_input *input)
 {
     const char *format = imp_implied_format(input);
 
-    return wk_is_one_of(format, strlen(format), "arrow arrows feather ipc parquet pq");
-}
-
-static sluice_status select_named(selection *s, const co_load_input *input, const wk_partition *partition,
-                                  bool is_adjacent, sluice_error *err)
-{
-    imp_job *job = s->job;
-    const char *property = find_filled_property(s, input, partition);
-
-    if (property)
-        return keep_partition(s, partition, property, err);
-    if (imp_is_planned_text(job, input->path)) /* it would become a column */
-        return SLUICE_OK;
-    if (!s->schema) /* the loader passes over a directory that fills no property */
-        return keep_partition(s, partition, partition->name, err);
-    if (!is_adjacent || !st_name_is_valid(partition->name, strlen(partition->name), false))
-        return SLUICE_OK;
-    /* --evolve may add the property for a column of the file, and a retry must still have the same directories in its digest. */
-    if (imp_option(job, "evolve")->given || (!is_typed_file(input) && takes_new_properties(job, s->schema, input)))
-        return keep_partition(s, partition, partition->name, err);
-    return SLUICE_OK;
+    return wk_is_one_of(format, strlen(format), "arrow arrows feather ipc parquet pq csv tsv");
 }
 
 /* An import or --evolve makes a property of a column that the file has itself. Only the open file shows its columns. */
@@ -189,7 +172,7 @@ static bool is_judged_when_open(const imp_job *job, const co_load_input *input)
 {
     const bool infers = op_field_index(job->call->op, "plan-out") >= 0 || imp_option(job, "evolve")->given;
 
-    return infers && !imp_option(job, "plan")->given && !job->options.ignore_unknown && is_typed_file(input);
+    return infers && !imp_option(job, "plan")->given && !job->options.ignore_unknown && lists_columns(input);
 }
 
 static sluice_status postpone_judgement(selection *s, const wk_partition *partition, sluice_error *err)
@@ -219,6 +202,56 @@ void imp_judge_partitions(imp_job *job)
     }
 }
 
+/* For a directory without a property: warns that its value is dropped, unless a later step may still find a place for it. */
+static sluice_status judge_unfilled(selection *s, const co_load_input *input, const wk_partition *partition,
+                                    sluice_error *err)
+{
+    const bool has_same_type = s->previous.type && strcmp(s->previous.type, input->type) == 0;
+    const bool was_listed = wk_partition_find(s->previous.remap.partitions, partition->name) ||
+                            wk_partition_find(s->adjacent, partition->name);
+
+    if (s->schema && takes_new_properties(s->job, s->schema, input))
+        return SLUICE_OK;
+    if (is_judged_when_open(s->job, input))
+        return postpone_judgement(s, partition, err);
+    if (!has_same_type || !was_listed)
+        warn_of_skip(s->job, input, partition);
+    return SLUICE_OK;
+}
+
+/* A delete and --infer store none. Only an import does without a graph. */
+static bool stores_values(const selection *s)
+{
+    const imp_job *job = s->job;
+
+    if (job->options.mode == CO_LOAD_DELETE || (job->schema_only && !job->as_loaded))
+        return false;
+    return s->schema || op_field_index(job->call->op, "plan-out") >= 0;
+}
+
+static sluice_status select_named(selection *s, const co_load_input *input, const wk_partition *partition,
+                                  bool is_adjacent, sluice_error *err)
+{
+    imp_job *job = s->job;
+    const char *property = find_filled_property(s, input, partition);
+
+    if (property)
+        return keep_partition(s, partition, property, err);
+    if (imp_is_planned_text(job, input->path)) /* it would become a column */
+        return SLUICE_OK;
+    const bool may_be_property = is_adjacent && st_name_is_valid(partition->name, strlen(partition->name), false);
+    if (may_be_property && stores_values(s))
+        PF_TRY(judge_unfilled(s, input, partition, err));
+    if (!s->schema) /* the loader passes over a directory that fills no property */
+        return keep_partition(s, partition, partition->name, err);
+    if (!may_be_property)
+        return SLUICE_OK;
+    /* --evolve may add the property for a column of the file, and a retry must still have the same directories in its digest. */
+    if (imp_option(job, "evolve")->given || takes_new_properties(job, s->schema, input))
+        return keep_partition(s, partition, partition->name, err);
+    return SLUICE_OK;
+}
+
 static sluice_status select_found(selection *s, const co_load_input *input, const wk_partition *partition,
                                   sluice_error *err)
 {
@@ -229,13 +262,7 @@ static sluice_status select_found(selection *s, const co_load_input *input, cons
         return keep_partition(s, partition, property, err);
     if (imp_is_planned_text(job, input->path)) /* it becomes a column */
         return keep_partition(s, partition, partition->name, err);
-    const bool was_judged = s->previous.type && strcmp(s->previous.type, input->type) == 0 &&
-                            wk_partition_find(s->previous.remap.partitions, partition->name);
-    const bool may_be_adopted = s->schema && takes_new_properties(job, s->schema, input);
-    if (!may_be_adopted && is_judged_when_open(job, input))
-        PF_TRY(postpone_judgement(s, partition, err));
-    else if (!may_be_adopted && !was_judged)
-        warn_of_skip(job, input, partition);
+    PF_TRY(judge_unfilled(s, input, partition, err));
     if (job->options.ignore_unknown && s->schema)
         return SLUICE_OK;
     return keep_partition(s, partition, partition->name, err);
@@ -262,6 +289,9 @@ static sluice_status select_partitions(selection *s, co_load_input *input, sluic
         PF_TRY(select_found(s, &listed, partition, err));
     input->unjudged = s->unjudged;
     s->previous = listed;
+    while (named && named->offset < adjacent)
+        named = named->next;
+    s->adjacent = named;
     return SLUICE_OK;
 }
 
