@@ -143,17 +143,17 @@ static sluice_status warn_of_repeats(imp_job *job, sluice_error *err)
 sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
 {
     bind_need need;
-    bool has_dated_files, meets_unproven_text = false;
+    bool has_dated_files, needs_column_survey = false;
 
     imp_warn_of_linked_edges(job);
     PF_TRY(imp_has_dated_files(job, &has_dated_files, err));
     if (has_dated_files) /* opening the tables compares their rows */
         PF_TRY(imp_open_for_loader(job, err));
     if (job->as_loaded || imp_names_label(job))
-        PF_TRY(imp_meets_unproven_text(job, &meets_unproven_text, err));
-    if (meets_unproven_text) {
+        PF_TRY(imp_needs_column_survey(job, &needs_column_survey, err));
+    if (needs_column_survey) {
         PF_TRY(imp_open_for_loader(job, err));
-        PF_TRY(imp_examine_unproven_text(job, err));
+        PF_TRY(imp_survey_columns(job, err));
     }
     if (imp_may_bind_edges(job)) {
         PF_TRY(imp_open_for_loader(job, err));

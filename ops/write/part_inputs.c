@@ -16,7 +16,7 @@
 static sluice_status choose_kind(imp_job *job, co_part_kind *ret_kind, sluice_error *err)
 {
     bind_need need = BIND_NEVER;
-    bool meets_unproven_text;
+    bool needs_column_survey;
 
     job->graph = job->call->graph;
     job->as_loaded = job->schema_only = true;
@@ -24,8 +24,8 @@ static sluice_status choose_kind(imp_job *job, co_part_kind *ret_kind, sluice_er
     PF_TRY(imp_recall_inputs(job, err));
     const bool may_have_links = imp_may_meet_links(job);
     PF_TRY(bind_find_need(job, &need, err));
-    PF_TRY(imp_meets_unproven_text(job, &meets_unproven_text, err));
-    const bool needs_survey = may_have_links || meets_unproven_text || imp_may_meet_repeats(job);
+    PF_TRY(imp_needs_column_survey(job, &needs_column_survey, err));
+    const bool needs_survey = may_have_links || needs_column_survey || imp_may_meet_repeats(job);
     *ret_kind = need == BIND_NEVER && !job->base->open && !needs_survey ? CO_PART_STAGED : CO_PART_UNBOUND;
     co_load_input *inputs = (void *)job->inputs.data;
     for (uint32_t i = 0; *ret_kind == CO_PART_UNBOUND && i < job->options.input_count; i++)

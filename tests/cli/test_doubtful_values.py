@@ -73,6 +73,18 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
         self.write("other.csv", "id,v\n" + "".join(f"{key},0\n" for key in range(1, 12000)) + "12000,0.12\n")
         self.assertIn("has no unit", self.refused(4, "import", "G", "P=other.csv").err)
 
+    def test_a_load_by_type_takes_no_plain_number_after_percentages(self) -> None:
+        self.write("a.csv", "id,v\n2,0\n3,0.12\n")
+        self.write("a.jsonl", '{"id": 2, "v": 0}\n{"id": 3, "v": 0.12}\n')
+        self.write("zero.jsonl", '{"id": 4, "v": 0}\n')
+        for words in self.writes("id,v\n1,7.5%\n"):
+            self.done(*words)
+            for given in ["P=a.jsonl"], ["P=a.csv", "--no-as-before"], ["P=a.jsonl", "--tables"]:
+                self.assertIn("has no unit", self.refused(4, "load", words[1], *given).err)
+            self.done("load", words[1], "P=zero.jsonl")
+            self.done("load", words[1], "P=a.jsonl", "--type", "P.v=float64")
+            self.assertEqual(self.values(words[1]), [7.5, 0, 0.12, 0])
+
     def test_a_merge_unites_no_different_units(self) -> None:
         self.done("import", "G", self.write("P.csv", "id\n1\n"), "--header", "each")
         self.done("branch", "create", "G", "side")

@@ -4,10 +4,14 @@
  *
  * An import finds those in its survey. A load by type has none, so it reads the columns of such properties first. Workers look for a
  * value, since most empty columns stay empty. The caller then reads each column that has one, until it has shown some other text.
+ *
+ * In the same way, workers look for a plain number in a column whose property has had percentages, since it may be a fraction.
  */
+#include "ops/input/import/record.h"
 #include "ops/input/import/value_formats.h"
 #include "store/labels/first_value.h"
 #include "store/schema/grow.h"
+#include <ctype.h>
 
 sluice_status imp_has_unproven_text(imp_job *job, const st_type_def *type, const st_property *property, bool *ret_has,
                                     sluice_error *err)
@@ -32,6 +36,19 @@ static sluice_status needs_survey(imp_job *job, const st_type_def *type, uint32_
     return imp_has_unproven_text(job, type, &type->properties[at], ret_needs, err);
 }
 
+static bool has_percentages(const st_property *property)
+{
+    const imp_values first = {.units = property->guess >> ST_FIRST_UNIT};
+
+    return st_type_is_number(property->type) && strcmp(imp_find_unit(&first), "%") == 0;
+}
+
+/* That is how programs and scans give back the numbers that they have read, so its unit is not in doubt. */
+static bool is_arrow(const co_load_input *input)
+{
+    return strcmp(imp_implied_format(input), "arrow") == 0;
+}
+
 /* NULL if the input names no type. */
 static const st_type_def *find_type(const imp_job *job, const co_load_input *input)
 {
@@ -43,15 +60,17 @@ static const st_type_def *find_type(const imp_job *job, const co_load_input *inp
     return input->is_exported ? NULL : st_schema_find(job->base, bare);
 }
 
-sluice_status imp_meets_unproven_text(imp_job *job, bool *ret_meets, sluice_error *err)
+sluice_status imp_needs_column_survey(imp_job *job, bool *ret_meets, sluice_error *err)
 {
     const co_load_input *inputs = (const void *)job->inputs.data;
 
     *ret_meets = false;
     for (uint32_t i = 0; job->base && job->options.mode != CO_LOAD_DELETE && i < job->options.input_count; i++) {
         const st_type_def *type = find_type(job, &inputs[i]);
-        for (uint32_t at = 0; type && at < type->property_count && !*ret_meets; at++)
+        for (uint32_t at = 0; type && at < type->property_count && !*ret_meets; at++) {
             PF_TRY(needs_survey(job, type, at, ret_meets, err));
+            *ret_meets |= has_percentages(&type->properties[at]) && !is_arrow(&inputs[i]);
+        }
     }
     imp_forget_reads(job);
     return SLUICE_OK;
@@ -156,12 +175,79 @@ static sluice_status examine_table(imp_job *job, imp_table *table, const st_type
     return SLUICE_OK;
 }
 
-sluice_status imp_examine_unproven_text(imp_job *job, sluice_error *err)
+/* ---- plain numbers after percentages ---- */
+
+typedef struct fraction_search {
+    imp_job *job;
+    const st_type_def *type;
+    uint32_t property;
+    bool is_found;
+} fraction_search;
+
+static bool is_plain_number(const wk_cell *cell)
+{
+    const bool may_be_number = cell->kind <= WK_CELL_NUMBER && cell->length > 0;
+
+    return may_be_number && isdigit((unsigned char)cell->text[cell->length - 1]) &&
+           !wk_is_zero(cell->text, cell->length);
+}
+
+/* Any row of JSON can be the first to have the column. */
+static sluice_status find_fraction(void *context, imp_table *table, sluice_error *err)
+{
+    fraction_search *search = context;
+    const uint32_t column = find_column(table, search->type, search->property);
+
+    if (!search->is_found && column != IMP_NONE && imp_has_value(table, column) &&
+        is_plain_number(&table->cells[column])) {
+        PF_TRY(imp_tally(search->job, &search->is_found, sizeof search->is_found, imp_merge_flags, err));
+        search->is_found = true;
+    }
+    table->stop = search->is_found;
+    return SLUICE_OK;
+}
+
+/* The loader itself refuses a plain number in CSV if the graph remembers the unit. */
+static bool may_hide_fractions(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t property)
+{
+    const char *name = type->properties[property].name;
+
+    if (table->format != WK_FORMAT_CSV)
+        return !wk_find_column_type(&table->dialect, type->name, name).is_stated;
+    const uint32_t column = find_column(table, type, property);
+    if (column == IMP_NONE)
+        return false;
+    const wk_column_type given = imp_find_column_type(job, table, column, type->name, name);
+    return !given.is_stated && !(given.is_found && strstr(given.heading, "unit:"));
+}
+
+static sluice_status examine_percentages(imp_job *job, imp_table *table, const st_type_def *type, sluice_error *err)
+{
+    for (uint32_t at = 0; at < type->property_count; at++) {
+        const st_property *property = &type->properties[at];
+        fraction_search search = {job, type, .property = at};
+        if (!has_percentages(property) || !may_hide_fractions(job, table, type, at))
+            continue;
+        PF_TRY(imp_pass_run(
+            job, &(imp_pass){&search, want_all_rows, .tables = table, .table_count = 1, .each = find_fraction}, err));
+        if (!search.is_found)
+            continue;
+        const imp_finding_note doubt =
+            imp_doubt_unit(job, table, type->name, property->name, &(imp_values){.units = IMP_NO_UNIT},
+                           &(imp_spelling){0}, property->guess);
+        op_warn(job->call, doubt.code, "warning: %s", doubt.text);
+    }
+    return SLUICE_OK;
+}
+
+sluice_status imp_survey_columns(imp_job *job, sluice_error *err)
 {
     for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const st_type_def *type = table->format == WK_FORMAT_CSV ? find_type(job, &table->given) : NULL;
-        if (type)
+        const st_type_def *type = find_type(job, &table->given);
+        if (type && table->format == WK_FORMAT_CSV)
             PF_TRY(examine_table(job, table, type, err));
+        if (type && !is_arrow(&table->given))
+            PF_TRY(examine_percentages(job, table, type, err));
     }
     return SLUICE_OK;
 }

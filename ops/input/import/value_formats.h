@@ -143,10 +143,10 @@ bool imp_meets_inferred_vector(const imp_job *job); /* in the type of an input *
 /* Is the property text only because no file has shown its type? Under --evolve, one without a value takes the type of the input. */
 sluice_status imp_has_unproven_text(imp_job *job, const st_type_def *type, const st_property *property, bool *ret_has,
                                     sluice_error *err);
-/* Does a load have an input for such a property, which the binder would not survey? */
-sluice_status imp_meets_unproven_text(imp_job *job, bool *ret_meets, sluice_error *err);
-/* Raises the doubt of imp_doubt_later_numbers for such inputs, whose tables must be open. */
-sluice_status imp_examine_unproven_text(imp_job *job, sluice_error *err);
+/* Does a load have an input for such a property, which the binder would not survey, or for one of percentages? */
+sluice_status imp_needs_column_survey(imp_job *job, bool *ret_meets, sluice_error *err);
+/* Raises the doubts of imp_doubt_later_numbers and imp_doubt_unit for such inputs, whose tables must be open. */
+sluice_status imp_survey_columns(imp_job *job, sluice_error *err);
 
 /* ---- files that quote every field ---- */
 
