@@ -346,6 +346,24 @@ class Conversions(ApiTest):
             sluice.dask.load(graph, {"T": chosen[["id", "name"]]})
         self.assertEqual(stored("T"), [[{"id": 1, "name": "a"}]] * 2)
 
+    def test_dask_stores_no_text_of_renamed_or_persisted_objects(self) -> None:
+        self.enterContext(dask.config.set({"dataframe.convert-string": None}))
+        graph = self.enterContext(sluice.Graph.create(self.path("open")))
+        rows = pandas.DataFrame({"id": [1], "name": ['["a"]'], "tags": [["x"]]})
+        frame = dask.dataframe.from_pandas(rows, npartitions=1)
+        computed, kept = frame.map_partitions(pandas.DataFrame.head, 1), frame.persist()
+        for source in (computed.rename(columns={"tags": "name", "name": "tags"})[["name"]], computed.add_prefix("a"),
+                       computed.assign(other=computed.tags)[["other"]], frame.merge(frame, on="id"), kept,
+                       kept.rename(columns={"tags": "other"})):
+            with self.assertRaisesRegex(sluice.SluiceError, "column tags: .*convert-string"):
+                sluice.dask.load(graph, {"T": source})
+        for source in computed, kept:
+            sluice.dask.load(graph, {"T": source[["name"]].rename(columns={"name": "tags"})})
+        self.assertEqual([row[0] for row in graph.query("MATCH (t:T) RETURN t.tags")], ['["a"]'] * 2)
+        with dask.config.set({"dataframe.convert-string": False}):
+            sluice.dask.load(graph, {"U": dask.dataframe.from_pandas(rows, npartitions=1).persist()})
+        self.assertEqual([row[0] for row in graph.query("MATCH (u:U) RETURN u.tags")], [["x"]])
+
     def test_errors_in_dicts_name_the_dict_and_the_column(self) -> None:
         name, rejects = TYPES["int32"], []
         for value, error in (("a", sluice.SluiceError), (object(), TypeError), (numpy.nan, ValueError)):
