@@ -4,6 +4,9 @@
  * Such a column is null, since it may be optional. But its name may also be misspelt, so an assignment is refused if it replaces
  * a stored value by a null that it has computed from the column. A statement shows that it expects the absence by testing the
  * column with IS NULL, or by giving coalesce() another argument.
+ *
+ * One clause can read several files, of which only some lack the column. The row shows which kind it came from. But a value that
+ * has passed through a variable may have outlived its row, so it counts as absent once any file has lacked the column.
  */
 #include "query/graph/increments.h"
 #include "query/run/run.h"
@@ -72,20 +75,36 @@ static const qy_expr *find_definition(const qy_query *query, uint32_t slot)
     return NULL;
 }
 
-/* A read of an absent column on which the value depends; or NULL. `e` may be NULL.
+/* Is this row.x or row['x'] for a column that some file lacks, but the current row has? */
+static bool reads_present_column(const qy_run *run, const qy_expr *e)
+{
+    if (e->args.count == 0 || e->args.items[0]->kind != QY_X_VARIABLE)
+        return false;
+    const qy_expr *read = e->args.count == 2 ? e->args.items[1] : e;
+    const bool is_column = e->args.count == 1 || read->kind == QY_X_LITERAL;
+    if (!is_column || !is_absent(run, read))
+        return false;
+    const qy_value row = run->frame[e->args.items[0]->slot];
+    return row.kind == QY_MAP && qy_map_find(row, qy_csv_column(read));
+}
+
+/* A read of an absent column on which the value depends; or NULL. `e` may be NULL. `is_current`: it belongs to the running clause,
+ * so the frame has its variables.
  * NOLINTNEXTLINE(misc-no-recursion) */
-static const qy_expr *find_absent(column_search *search, const qy_expr *e)
+static const qy_expr *find_absent(column_search *search, const qy_expr *e, bool is_current)
 {
     const qy_expr *first = NULL;
     bool all_are_absent = true;
     if (!e || ++search->visits > VISITS_MAX)
         return NULL;
+    if (is_current && reads_present_column(search->run, e))
+        return NULL;
     if (is_absent(search->run, e))
         return e;
     if (e->kind == QY_X_VARIABLE)
-        return find_absent(search, find_definition(search->run->ast->query, e->slot));
+        return find_absent(search, find_definition(search->run->ast->query, e->slot), false);
     QY_EACH (argument, e->args) {
-        const qy_expr *found = find_absent(search, *argument);
+        const qy_expr *found = find_absent(search, *argument, is_current);
         all_are_absent = all_are_absent && found;
         if (!first)
             first = found;
@@ -99,13 +118,14 @@ static const qy_expr *find_absent(column_search *search, const qy_expr *e)
 
 /* ---- assignments ---- */
 
-sluice_status qy_check_removal(qy_run *run, qy_ref element, qy_name *property, const qy_expr *source)
+static sluice_status check_removal(qy_run *run, qy_ref element, qy_name *property, const qy_expr *source,
+                                   bool is_current)
 {
     column_search search = {.run = run};
     qy_value stored;
     if (run->absent_columns.count == 0 || qy_is_new(element))
         return SLUICE_OK;
-    const qy_expr *read = find_absent(&search, source);
+    const qy_expr *read = find_absent(&search, source, is_current);
     if (!read || search.is_tested)
         return SLUICE_OK;
     PF_TRY(qy_graph_property(run->graph, element, property, run->cx.arena, &stored, run->cx.err));
@@ -120,11 +140,17 @@ sluice_status qy_check_removal(qy_run *run, qy_ref element, qy_name *property, c
     return SLUICE_INPUT_SYNTAX;
 }
 
+sluice_status qy_check_removal(qy_run *run, qy_ref element, qy_name *property, const qy_expr *source)
+{
+    return check_removal(run, element, property, source, true);
+}
+
 sluice_status qy_check_removals(qy_run *run, qy_ref element, qy_value map, const qy_expr *source)
 {
     if (run->absent_columns.count == 0)
         return SLUICE_OK;
-    if (source->kind == QY_X_VARIABLE)
+    const bool is_current = source->kind != QY_X_VARIABLE;
+    if (!is_current)
         source = find_definition(run->ast->query, source->slot);
     if (source && source->kind == QY_X_PROJECTION)
         source = source->args.items[1];
@@ -134,7 +160,7 @@ sluice_status qy_check_removals(qy_run *run, qy_ref element, qy_value map, const
         const qy_value key = source->args.items[i]->value, *value = qy_map_find(map, key);
         qy_name property = {.text = key.text, .length = key.length};
         if (value && value->kind == QY_NULL)
-            PF_TRY(qy_check_removal(run, element, &property, source->args.items[i + 1]));
+            PF_TRY(check_removal(run, element, &property, source->args.items[i + 1], is_current));
     }
     return SLUICE_OK;
 }

@@ -103,6 +103,21 @@ class LoadCsv(Case):
                 self.ask(begin + change)
                 self.assertEqual(self.ask("MATCH (n:P) RETURN n.x"), [[value]])
 
+    def test_a_column_is_absent_only_in_the_rows_of_a_file_that_lacks_it(self) -> None:
+        self.write("in/lacks.csv", "id\n1")
+        self.write("in/has.csv", "id,x\n2,")
+        self.ask("CREATE (:P {id: '1'}), (:P {id: '2'})")
+        values = "MATCH (n:P) RETURN n.x ORDER BY n.id"
+        for files in ["lacks.csv", "has.csv"], ["has.csv", "lacks.csv"]:
+            begin = f"UNWIND {files} AS f LOAD CSV WITH HEADERS FROM f AS r MATCH (n:P {{id: r.id}}) "
+            for change in "SET n.x = r.x", "SET n.x = trim(r['x'])", "WITH * ORDER BY r.id SET n += r {.x}":
+                with self.subTest(files=files, change=change):
+                    self.ask("MATCH (n:P) SET n.x = 5")
+                    self.assertRaisesRegex(sluice.SluiceError, "no column `x`, so the", self.ask, begin + change)
+                    self.ask("MATCH (n:P {id: '1'}) REMOVE n.x")
+                    self.ask(begin + change)
+                    self.assertEqual(self.ask(values), [[None], [None]])
+
     def test_a_file_that_does_not_fit_its_statement_commits_nothing(self) -> None:
         named, indexed, whole = "{id: r.id, name: r.first_name}", "{id: r['id'], name: r['first_name']}", "r"
         for content, properties, said in [
