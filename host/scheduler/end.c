@@ -150,7 +150,8 @@ void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies
             host_job_end(host, job, 0, NULL);
             continue;
         }
-        if (outcome == HOST_RETURNED || !host_group_may_rejoin(job))
+        job->deferrals += outcome == HOST_DEFERRED;
+        if (outcome == HOST_RETURNED || !host_group_may_rejoin(job, outcome == HOST_DEFERRED))
             job->group = 0;
         job->in_doubt |= outcome == HOST_IN_DOUBT;
         job->attempts -= outcome != HOST_IN_DOUBT;

@@ -117,6 +117,26 @@ class Groups(ServeTest):
         self.assertEqual((deleted["deleted"], refused), (1, "QUOTA"))
         self.end()
 
+    def generations_behind(self, failing):
+        """Of three inserts that wait behind so many failing ones, each of which is the carrier in its turn."""
+        self.graphs("G")
+        self.hold()
+        for key in [0] * failing + [1, 2, 3]:
+            self.add(insert(key))
+        self.release()
+        answers = self.answers()
+        self.assertEqual(answers[:failing], ["KEY_CONFLICT"] * failing)
+        self.assertEqual({job["attempts"] for job in self.jobs()}, {1})
+        self.end()
+        self.assertEqual(self.keys(), [0, 1, 2, 3])
+        return {answer["commit"]["generation"] for answer in answers[failing:]}
+
+    def test_companions_whose_carrier_commits_nothing_join_the_next_group(self):
+        self.assertEqual(len(self.generations_behind(2)), 1)
+
+    def test_companions_run_alone_after_three_such_groups(self):
+        self.assertEqual(len(self.generations_behind(3)), 3)
+
     def test_a_stopped_mutation_holds_others_only_briefly(self):
         self.graphs("G")
         self.hold(max_jobs=2)
