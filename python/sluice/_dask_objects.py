@@ -86,7 +86,7 @@ def _find_origins(expression: Any, source: Any, names: frozenset[Any]) -> frozen
     """The columns of one input of an expression from which these columns of its result may come."""
     kind, own, given = type(expression).__name__, list(expression.columns), list(source.columns)
     if kind in _RENAME_COLUMNS:
-        return frozenset(old for old, new in zip(given, own) if new in names)
+        return frozenset(old for old, new in zip(given, own) if new in names) | names.difference(own)
     if kind == "Assign":
         values = dict(zip(expression.operands[1::2], expression.operands[2::2]))
         if source._name == expression.frame._name:
@@ -98,7 +98,8 @@ def _find_origins(expression: Any, source: Any, names: frozenset[Any]) -> frozen
     inherited = {name for each in _list_inputs(expression) for name in each.columns}
     if names <= inherited:
         return names.intersection(given)
-    return frozenset(name for name in given if name in names or name not in own)  # as with the suffixes of a merge
+    renamed = frozenset(name for name in given if name in names or name not in own)  # as by the suffixes of a merge
+    return renamed | (names - inherited)  # which may come from the index
 
 
 def _trace(expression: Any, names: frozenset[Any], seen: set[Any]) -> Iterator[tuple[Any, frozenset[Any]]]:

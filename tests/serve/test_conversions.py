@@ -357,6 +357,10 @@ class Conversions(ApiTest):
                        kept.rename(columns={"tags": "other"})):
             with self.assertRaisesRegex(sluice.SluiceError, "column tags: .*convert-string"):
                 sluice.dask.load(graph, {"T": source})
+        days = pandas.DataFrame({"day": [date(2024, 1, 1)], "n": [1]})
+        sums = dask.dataframe.from_pandas(days, npartitions=1).groupby("day").n.sum().reset_index()
+        with self.assertRaisesRegex(sluice.SluiceError, "column day: .*convert-string"):
+            sluice.dask.load(graph, {"T": sums})
         for source in computed, kept:
             sluice.dask.load(graph, {"T": source[["name"]].rename(columns={"name": "tags"})})
         self.assertEqual([row[0] for row in graph.query("MATCH (t:T) RETURN t.tags")], ['["a"]'] * 2)
