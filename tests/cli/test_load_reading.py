@@ -117,6 +117,14 @@ class LoadReading(ProgramTest):  # type: ignore[misc]
         self.done("load", "G", *files)
         self.assertEqual(self.ask("MATCH (p:P) RETURN p.year ORDER BY p.id"), [(None,), (2024,), (2024,), (2024,)])
 
+    def test_an_export_loads_from_a_directory_that_is_named_like_a_partition(self) -> None:
+        self.done("import", "G", self.write("P.csv", "id\n1\n"))
+        os.mkdir(self.path("backup"))
+        for form in "arrow", "csv":
+            self.done("export", "G", f"backup/{form}=2026", "--format", form)
+            self.done("import", form, f"backup/{form}=2026")
+            self.assertEqual(self.done("scan", form, "P", "--json").lines, [{"id": 1}])
+
     def test_evolve_keeps_the_partitions_that_a_plain_load_keeps(self) -> None:
         os.makedirs(self.path("d/day=2024-01-01"))
         self.write("d/day=2024-01-01/a.csv", "id,v\n1,2\n")

@@ -189,6 +189,8 @@ void imp_judge_partitions(imp_job *job)
 {
     const co_load_input *warned = NULL; /* one warning is enough for the files of a type */
 
+    if (job->exported) /* its files have all their values, wherever it was saved */
+        return;
     for (const imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
         const co_load_input *previous = warned, *input = &table->given;
         IMP_EACH (const wk_partition, partition, input->unjudged) {
