@@ -84,6 +84,9 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
             self.done("load", words[1], "P=zero.jsonl")
             self.done("load", words[1], "P=a.jsonl", "--type", "P.v=float64")
             self.assertEqual(self.values(words[1]), [7.5, 0, 0.12, 0])
+            with open(self.path(f"{words[1]}.arrows"), "wb") as file:
+                self.assertEqual(self.start("scan", words[1], "P", "--format", "arrow", stdout=file).wait(), 0)
+            self.done("load", words[1], f"P={words[1]}.arrows", "--mode", "overwrite")
 
     def test_a_merge_unites_no_different_units(self) -> None:
         self.done("import", "G", self.write("P.csv", "id\n1\n"), "--header", "each")

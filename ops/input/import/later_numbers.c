@@ -46,7 +46,9 @@ static bool has_percentages(const st_property *property)
 /* That is how programs and scans give back the numbers that they have read, so its unit is not in doubt. */
 static bool is_arrow(const co_load_input *input)
 {
-    return strcmp(imp_implied_format(input), "arrow") == 0;
+    const char *format = imp_implied_format(input);
+
+    return wk_is_one_of(format, strlen(format), "arrow arrows feather ipc");
 }
 
 /* NULL if the input names no type. */
@@ -211,12 +213,12 @@ static sluice_status find_fraction(void *context, imp_table *table, sluice_error
 static bool may_hide_fractions(imp_job *job, const imp_table *table, const st_type_def *type, uint32_t property)
 {
     const char *name = type->properties[property].name;
+    const uint32_t column = find_column(table, type, property);
 
+    if (column == IMP_NONE && table->format != WK_FORMAT_JSONL)
+        return false;
     if (table->format != WK_FORMAT_CSV)
         return !wk_find_column_type(&table->dialect, type->name, name).is_stated;
-    const uint32_t column = find_column(table, type, property);
-    if (column == IMP_NONE)
-        return false;
     const wk_column_type given = imp_find_column_type(job, table, column, type->name, name);
     return !given.is_stated && !(given.is_found && strstr(given.heading, "unit:"));
 }
