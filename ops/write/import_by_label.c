@@ -140,6 +140,15 @@ static sluice_status warn_of_repeats(imp_job *job, sluice_error *err)
     return SLUICE_OK;
 }
 
+/* For a label, the binder compares the units itself, and recognizes the values of a scan. */
+static sluice_status survey_percentages(imp_job *job, bind_need need, sluice_error *err)
+{
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++)
+        if (need == BIND_NEVER || bind_states_table(job, table->given.type))
+            PF_TRY(imp_survey_percentages(job, table, err));
+    return SLUICE_OK;
+}
+
 sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_result *result, sluice_error *err)
 {
     bind_need need;
@@ -153,7 +162,7 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
         PF_TRY(imp_needs_column_survey(job, &needs_column_survey, err));
     if (needs_column_survey) {
         PF_TRY(imp_open_for_loader(job, err));
-        PF_TRY(imp_survey_columns(job, err));
+        PF_TRY(imp_survey_unproven_text(job, err));
     }
     if (imp_may_bind_edges(job)) {
         PF_TRY(imp_open_for_loader(job, err));
@@ -164,6 +173,8 @@ sluice_status imp_load_by_name(imp_job *job, imp_load_fn *by_type, co_load_resul
         PF_TRY(imp_find_linked_inputs(job, err));
     }
     PF_TRY(bind_find_need(job, &need, err));
+    if (needs_column_survey)
+        PF_TRY(survey_percentages(job, need, err));
     if (job->binds_edges) {
         PF_TRY(imp_bind_edges(job, err));
         need = BIND_ALWAYS;

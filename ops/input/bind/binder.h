@@ -472,7 +472,6 @@ bool bind_is_plain_load(const imp_job *job);                  /* neither an impo
 /* Does the job import a relationship type that an earlier import has divided among tables, one for each pair of node types? It
  * divides the rows in the same way, and so reaches only those tables. */
 bool bind_is_divided(const imp_job *job, const st_source *label);
-bool bind_states_table(const imp_job *job, const char *name); /* although the name may be a label too */
 /* Refuses type:NAME, and --tables in a load that deletes rows, if the name's source is a label. `source` may be NULL. */
 sluice_status bind_check_table(const imp_job *job, const char *name, const st_source *source, sluice_error *err);
 /* As st_source_find, for a name that was given to this job. */

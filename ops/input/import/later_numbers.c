@@ -177,6 +177,16 @@ static sluice_status examine_table(imp_job *job, imp_table *table, const st_type
     return SLUICE_OK;
 }
 
+sluice_status imp_survey_unproven_text(imp_job *job, sluice_error *err)
+{
+    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
+        const st_type_def *type = find_type(job, &table->given);
+        if (type && table->format == WK_FORMAT_CSV)
+            PF_TRY(examine_table(job, table, type, err));
+    }
+    return SLUICE_OK;
+}
+
 /* ---- plain numbers after percentages ---- */
 
 typedef struct fraction_search {
@@ -223,8 +233,12 @@ static bool may_hide_fractions(imp_job *job, const imp_table *table, const st_ty
     return !given.is_stated && !(given.is_found && strstr(given.heading, "unit:"));
 }
 
-static sluice_status examine_percentages(imp_job *job, imp_table *table, const st_type_def *type, sluice_error *err)
+sluice_status imp_survey_percentages(imp_job *job, imp_table *table, sluice_error *err)
 {
+    const st_type_def *type = find_type(job, &table->given);
+
+    if (!type || is_arrow(&table->given))
+        return SLUICE_OK;
     for (uint32_t at = 0; at < type->property_count; at++) {
         const st_property *property = &type->properties[at];
         fraction_search search = {job, type, .property = at};
@@ -238,18 +252,6 @@ static sluice_status examine_percentages(imp_job *job, imp_table *table, const s
             imp_doubt_unit(job, table, type->name, property->name, &(imp_values){.units = IMP_NO_UNIT},
                            &(imp_spelling){0}, property->guess);
         op_warn(job->call, doubt.code, "warning: %s", doubt.text);
-    }
-    return SLUICE_OK;
-}
-
-sluice_status imp_survey_columns(imp_job *job, sluice_error *err)
-{
-    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const st_type_def *type = find_type(job, &table->given);
-        if (type && table->format == WK_FORMAT_CSV)
-            PF_TRY(examine_table(job, table, type, err));
-        if (type && !is_arrow(&table->given))
-            PF_TRY(examine_percentages(job, table, type, err));
     }
     return SLUICE_OK;
 }

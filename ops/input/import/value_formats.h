@@ -145,8 +145,9 @@ sluice_status imp_has_unproven_text(imp_job *job, const st_type_def *type, const
                                     sluice_error *err);
 /* Does a load have an input for such a property, which the binder would not survey, or for one of percentages? */
 sluice_status imp_needs_column_survey(imp_job *job, bool *ret_meets, sluice_error *err);
-/* Raises the doubts of imp_doubt_later_numbers and imp_doubt_unit for such inputs, whose tables must be open. */
-sluice_status imp_survey_columns(imp_job *job, sluice_error *err);
+/* Raise the doubts of imp_doubt_later_numbers and of imp_doubt_unit for such inputs, whose tables must be open. */
+sluice_status imp_survey_unproven_text(imp_job *job, sluice_error *err);
+sluice_status imp_survey_percentages(imp_job *job, imp_table *table, sluice_error *err);
 
 /* ---- files that quote every field ---- */
 
