@@ -34,7 +34,7 @@ class WindowsPaths(ProgramTest):
         path = self.write("C:\\data.v1\\people\\year=2020\\part-0.csv", "id\n1\n")
         self.done("import", "G", path, self.write("D:cities.csv", "id\n2\n"), env=WINDOWS)
         self.assertEqual(self.content(), {"people": ['{"id": 1, "year": 2020}'], "cities": ['{"id": 2}']})
-        self.done("load", "G", "cities=" + self.write("C:\\a=b\\more.csv", "id\n3\n"), env=WINDOWS)
+        self.done("load", "G", "cities=" + self.write("C:\\a=b\\in\\more.csv", "id\n3\n"), env=WINDOWS)
         self.assertEqual(self.rows("cities"), [{"id": 2}, {"id": 3}])
         self.assertIn("not a valid type name", self.run_program("import", "H", path).err)  # TYPE=FILE on Linux
 
