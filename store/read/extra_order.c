@@ -81,7 +81,7 @@ sluice_status st_find_spilled_kinds(st_table_reader *reader, const char *name, s
 {
     search s = {.reader = reader};
     *ret_kinds = (st_spilled_kinds){0};
-    if (st_extra_column(reader->type) < 0)
+    if (!st_type_spills(reader->type))
         return SLUICE_OK;
     for (; s.fragment < reader->list.count; s.fragment++) {
         if (reader->list.dead_count[s.fragment] == reader->list.fragments[s.fragment].fragment.rows)
