@@ -183,6 +183,7 @@ static void plan_companions(const co_run *run)
                 ? plan_guest(run, &companion->request, &run->write.executor->epoch, base, NULL, &(bool){false})
                 : NULL;
         companion->declined = !guest;
+        companion->was_planned = true;
         if (guest)
             guest->companion = companion;
     }

@@ -197,7 +197,7 @@ struct host_job {
     host_job *companions;      /* group.c */
     uint64_t group;            /* jobs with the same one may be committed together; 0: it runs alone */
     bool carried;              /* it is a running companion */
-    uint32_t deferrals;        /* by groups that neither committed nor refused it */
+    uint32_t unplanned;        /* groups that have not planned it */
     host_statement statement;
     host_step step;
     struct host_bookmark_wait *bookmarks; /* it cannot start before this is NULL (host/copier/bookmarks.h) */

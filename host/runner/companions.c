@@ -55,7 +55,7 @@ static sluice_status carry(co_carrier *carrier, const co_request *request, co_re
     if (brought->receipt.committed || brought->in_doubt)
         own->outcome = HOST_IN_DOUBT; /* until its result is complete */
     else if (!brought->declined)
-        own->outcome = HOST_DEFERRED;
+        own->outcome = brought->was_planned ? HOST_DEFERRED : HOST_UNPLANNED;
     return brought->receipt.committed ? SLUICE_OK
                                       : pf_fail(err, SLUICE_CANCELLED, "its group did not commit the write");
 }

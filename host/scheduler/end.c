@@ -129,8 +129,10 @@ static host_companion_outcome take_reply(host_server *host, host_job *job, const
     }
     *at += length;
     *left -= length;
+    if (reply.outcome == HOST_RETURNED || reply.outcome == HOST_DEFERRED || reply.outcome == HOST_UNPLANNED)
+        return reply.outcome;
     if (reply.outcome != HOST_COMMITTED)
-        return reply.outcome == HOST_RETURNED || reply.outcome == HOST_DEFERRED ? reply.outcome : HOST_IN_DOUBT;
+        return HOST_IN_DOUBT;
     job->hold.committed = SLUICE_TRUE;
     job->commit = reply.commit;
     host_job_output(host, job, 0, output, reply.lengths[0]);
@@ -150,8 +152,8 @@ void host_group_end(host_server *host, host_job *carrier, const uint8_t *replies
             host_job_end(host, job, 0, NULL);
             continue;
         }
-        job->deferrals += outcome == HOST_DEFERRED;
-        if (outcome == HOST_RETURNED || !host_group_may_rejoin(job, outcome == HOST_DEFERRED))
+        job->unplanned += outcome == HOST_UNPLANNED;
+        if (outcome == HOST_RETURNED || !host_group_may_rejoin(job, outcome == HOST_UNPLANNED))
             job->group = 0;
         job->in_doubt |= outcome == HOST_IN_DOUBT;
         job->attempts -= outcome != HOST_IN_DOUBT;

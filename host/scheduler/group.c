@@ -8,12 +8,12 @@
  * A companion's only result is an acknowledged commit. Otherwise, and when the runner dies, it returns to the queue and runs
  * alone, so errors, retries and the outcome of a lost attempt have one path. Its operation id makes that safe.
  *
- * A companion is *deferred* if it lost a conflict, or if its carrier did not lead. That is common after a pause has let two groups
- * start. Alone, each would take a runner that must first read the log, so it joins a later group instead. It does so only twice,
+ * Companions are not even planned if their carrier fails early or does not lead, as after a pause that has let two groups start.
+ * Alone, each would take a runner that must first read the log, so they join a later group instead. They do so only twice,
  * because beside a busy program that leads the commit queue, no carrier ever leads.
  *
  * On an object store, writes that run concurrently compete for one swap, whatever their branches. So all groups of the graph
- * take turns, and a deferred companion always joins the next one. That group waits a moment for the
+ * take turns, and a companion that lost a conflict or its carrier joins the next one. That group waits a moment for the
  * clients that have just been answered, or each swap would serve only half of them.
  */
 #include "host/access/access.h"
@@ -24,10 +24,10 @@
 #include "platform/s3/s3.h"
 #include <string.h>
 
-#define GATHER_PART 2     /* of the last group's duration */
-#define REQUEST_MAX 8192u /* bytes of a request that may join a group */
-#define GROUP_BYTES ((size_t)128 << 10)
-#define REJOINS_MAX 2u
+#define GATHER_PART   2     /* of the last group's duration */
+#define REQUEST_MAX   8192u /* bytes of a request that may join a group */
+#define GROUP_BYTES   ((size_t)128 << 10)
+#define UNPLANNED_MAX 2u
 
 /* A request with files, dry_run, if_head or memory joins no group. */
 uint64_t host_group_key(const host_job *job, const st_node *params)
@@ -109,11 +109,11 @@ void host_group_release(host_job *carrier)
 }
 
 /* One that was in doubt before may be what kills its runners. */
-bool host_group_may_rejoin(const host_job *job, bool is_deferred)
+bool host_group_may_rejoin(const host_job *job, bool is_unplanned)
 {
     if (job->in_doubt)
         return false;
-    return shares_swaps(job->graph) || (is_deferred && job->deferrals <= REJOINS_MAX);
+    return shares_swaps(job->graph) || (is_unplanned && job->unplanned <= UNPLANNED_MAX);
 }
 
 sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err)

@@ -152,7 +152,7 @@ int64_t host_group_held_until(const host_job *job); /* for a running job of its 
 void host_group_gather(host_server *host, host_job *carrier, const host_runner *runner); /* as it starts there */
 void host_group_release(host_job *carrier); /* as it ends, before its companions do */
 /* May a companion that was not refused, but has no result, join another group? */
-bool host_group_may_rejoin(const host_job *job, bool is_deferred);
+bool host_group_may_rejoin(const host_job *job, bool is_unplanned);
 sluice_status host_group_put_orders(const host_job *carrier, pf_buffer *orders, sluice_error *err);
 
 /* ---- process.c ---- */
