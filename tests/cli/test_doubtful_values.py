@@ -79,7 +79,7 @@ class DoubtfulValues(ProgramTest):  # type: ignore[misc]
         self.write("zero.jsonl", '{"id": 4, "v": 0}\n')
         for words in self.writes("id,v\n1,7.5%\n"):
             self.done(*words)
-            for given in ["P=a.jsonl"], ["P=a.csv", "--no-as-before"], ["P=a.jsonl", "--tables"]:
+            for given in ["P=a.jsonl"], ["P=a.csv", "--no-as-before"], ["P=a.jsonl", "--tables"], ["type:P=a.jsonl"]:
                 self.assertIn("has no unit", self.refused(4, "load", words[1], *given).err)
             self.done("load", words[1], "P=zero.jsonl")
             self.done("load", words[1], "P=a.jsonl", "--type", "P.v=float64")
