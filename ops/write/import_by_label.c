@@ -143,11 +143,9 @@ static sluice_status warn_of_repeats(imp_job *job, sluice_error *err)
 /* For a label, the binder compares the units itself, and recognizes the values of a scan. */
 static sluice_status survey_percentages(imp_job *job, bind_need need, sluice_error *err)
 {
-    for (imp_table *table = job->tables; table < job->tables + job->table_count; table++) {
-        const char *name = table->given.given_name ? table->given.given_name : table->given.type;
-        if (need == BIND_NEVER || bind_states_table(job, name))
-            PF_TRY(imp_survey_percentages(job, table, err));
-    }
+    for (uint32_t i = 0; i < job->table_count; i++)
+        if (need == BIND_NEVER || bind_states_table(job, bind_name_of(job, i)))
+            PF_TRY(imp_survey_percentages(job, &job->tables[i], err));
     return SLUICE_OK;
 }
 

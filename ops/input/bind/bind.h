@@ -46,6 +46,7 @@ sluice_status imp_bind_edges(imp_job *job, sluice_error *err); /* prepares those
 /* From the names of the inputs and job->base. It reads no input. A label that has a declared table gets the name of that table
  * in job->options.inputs and job->tables, and keeps its own as `given_name`. */
 sluice_status bind_find_need(imp_job *job, bind_need *ret_need, sluice_error *err);
+const char *bind_name_of(const imp_job *job, uint32_t input); /* as it was given */
 bool bind_states_table(const imp_job *job, const char *name); /* although the name may be a label too */
 /* USAGE if a name could mean less than the load would cover, or covers more than it can reach (names.c). */
 sluice_status bind_check_names(imp_job *job, bind_need need, sluice_error *err);

@@ -467,8 +467,7 @@ void bind_texts_free(bind_texts *texts);
 
 /* ---- names.c ---- */
 
-const char *bind_name_of(const imp_job *job, uint32_t input); /* as it was given */
-bool bind_is_plain_load(const imp_job *job);                  /* neither an import nor --evolve */
+bool bind_is_plain_load(const imp_job *job); /* neither an import nor --evolve */
 /* Does the job import a relationship type that an earlier import has divided among tables, one for each pair of node types? It
  * divides the rows in the same way, and so reaches only those tables. */
 bool bind_is_divided(const imp_job *job, const st_source *label);
