@@ -11,6 +11,10 @@ from support.program import main
 OPERATION = "0190a000-0000-7000-8000-000000000001"
 
 
+def upsert(key):
+    return json.dumps({"op": "upsert", "node": "P", "key": key, "set": {"v": "changed"}}) + "\n"
+
+
 class Groups(ServeTest):
     def hold(self, *failpoints, **settings):
         """Stops a first mutation, of key 0, so that later ones wait."""
@@ -35,6 +39,17 @@ class Groups(ServeTest):
         self.replies = [client.receive() for client in self.clients][1:]
         jobs = [reply.get("result") or reply["error"]["data"] for reply in self.replies]
         return [job.get("code") or json.loads(job["stdout"]) for job in jobs]
+
+    def assert_commits(self, *generations):
+        """Checks that exactly these results follow the first mutation in the log, in these generations."""
+        log = [each["commit"] for each in self.say(self.start("log", "G", "--json")).lines]
+        commits = [[result["commit"] for result in results] for results in generations]
+        first = commits[0][0]["generation"]
+        self.assertEqual([[(each["generation"] - first, each["index"]) for each in group] for group in commits],
+                         [[(number, index) for index in range(len(group))] for number, group in enumerate(commits)])
+        later = log[::-1][2:]  # than the schema and key 0
+        self.assertEqual(later, [each["id"] for group in commits for each in group])
+        self.assertEqual({result["repeated"] for results in generations for result in results}, {False})
 
     def test_each_gets_its_own_result_or_error(self):
         self.graphs("G")
@@ -136,6 +151,46 @@ class Groups(ServeTest):
 
     def test_companions_run_alone_after_three_such_groups(self):
         self.assertEqual(len(self.generations_behind(3)), 3)
+
+    def test_companions_whose_carrier_does_not_lead_join_the_next_group(self):
+        self.graphs("G")
+        self.hold("publish.after_line=stop@1")
+        # The stopped mutation makes a direct writer join the commit queue. It stops as leader, before it has a base.
+        no_host = os.path.join(self.sockets, "absent")
+        leader = self.mutate(insert(9), env={"SLUICE_SOCKET": no_host, "SLUICE_FAILPOINT": "barrier.before=stop@1"})
+        self.addCleanup(leader.kill)
+        self.stopped_process(leader)
+        for key in (1, 2, 3, 4):
+            self.add(insert(key))
+        self.release()
+        self.until("the group runs", lambda: [job["state"] for job in self.jobs()][1:] == ["running"] * 4)
+        self.runner = self.stopped()  # the carrier has posted its offer
+        leader.send_signal(signal.SIGCONT)
+        direct = self.say(leader)
+        self.assertEqual(direct.code, 0, direct.err)
+        self.release()
+        carrier, *companions = self.answers()
+        self.assert_commits([direct.document, carrier], companions)
+        self.assertEqual({job["attempts"] for job in self.jobs()}, {1})
+        self.end()
+        self.assertEqual(self.keys(), [0, 1, 2, 3, 4, 9])
+        self.clean()
+
+    def test_companions_that_lose_a_conflict_run_alone(self):
+        # The losers conflict only with their carrier, so a second group would commit both upserts in one generation.
+        self.graphs("G")
+        self.hold()
+        for text in (insert(1, 2, 3), upsert(1), upsert(2), insert(3, 5), insert(4)):
+            self.add(text)
+        self.release()
+        carrier, first, second, duplicate, unrelated = self.answers()
+        self.assert_commits([carrier, unrelated], [first], [second])
+        self.assertEqual([(each["inserted"], each["updated"]) for each in (first, second)], [(0, 1)] * 2)
+        self.assertEqual(duplicate, "KEY_CONFLICT")
+        self.assertEqual({job["attempts"] for job in self.jobs()}, {1})
+        self.end()
+        self.assertEqual(self.keys(), [0, 1, 2, 3, 4])
+        self.clean()
 
     def test_a_stopped_mutation_holds_others_only_briefly(self):
         self.graphs("G")
