@@ -76,6 +76,7 @@ typedef struct st_projected {
     bool same_type;                 /* as the part's column has */
     bool has_marks;                 /* it is `_extra` in an export */
     char stored_type[ST_TYPE_TEXT]; /* the name of that type, if an export has the column in another; else empty */
+    const char *echo_mark;          /* the mark of a cell that shows a member */
     st_node mark;                   /* of the current row */
     st_column_builder *builder;
     st_column_builder *target; /* of the current rows; NULL: they need no work */

@@ -38,6 +38,7 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
         ret_projection->stored &= own->same_type && !own->member && !own->labels;
         ret_projection->extra = own->member ? extra : ret_projection->extra;
         own->has_marks = source->state->for_export && extra >= 0 && own->at == extra;
+        own->echo_mark = source->state->form == ST_FORM_ARROW && own->as_text ? ST_MARK_AS_TEXT : ST_PROPERTY_EXTRA;
         if (source->state->for_export && source->state->form == ST_FORM_ARROW && !own->same_type)
             (void)snprintf(own->stored_type, sizeof own->stored_type, "%s",
                            st_type_name(st_stored_type(source->schema, type, (uint32_t)own->at)));
@@ -137,7 +138,7 @@ static sluice_status append_marked(st_projection *projection, st_column_builder 
         if (!own->member)
             continue;
         if (st_column_is_null(stored[own->at], row))
-            place = st_extra_find(extra, own->member, strlen(own->member)) ? ST_PROPERTY_EXTRA : "";
+            place = st_extra_find(extra, own->member, strlen(own->member)) ? own->echo_mark : "";
         if (!place[0])
             continue;
         own->mark = (st_node){.kind = ST_NODE_STRING,

@@ -88,6 +88,17 @@ class ExportKinds(ProgramTest):
                 rows = [{name: repr(value) for name, value in row[0].items()} for row in fresh.query(text)]
                 self.assertEqual(rows, self.expected[::2])
 
+    def test_the_dicts_of_a_typed_file_keep_every_kind(self) -> None:
+        self.done("export", "G", "out", "--format", "arrow")
+        texts = pyarrow.ipc.open_file(self.path("out/Item.arrow")).read_all().to_pylist()
+        parsed = [{**row, "_extra": json.loads(row["_extra"])} for row in texts]
+        for number, (name, rows) in enumerate(itertools.product((":Item", "type:Item"), (texts, parsed))):
+            with self.subTest(name=name, is_parsed=rows is parsed):
+                self.graph.create_branch(branch := f"b{number}")
+                self.graph.query("MATCH (a:Item) SET a.price = 'x', a.p0 = 1", branch=branch)
+                self.graph.load({name: rows}, mode="upsert", branch=branch)
+                self.assertEqual(self.dump("G", branch), self.expected)
+
     def test_an_edited_cell_replaces_the_value(self) -> None:
         self.done("export", "G", "out", "--format", "jsonl")
         file = pathlib.Path(self.path("out/Item.jsonl"))
@@ -137,6 +148,21 @@ class EditedExports(ProgramTest):
             with self.subTest(new=new):
                 self.done("import", f"copy{number}", out)
                 self.assertEqual(self.dump(f"copy{number}"), expected)
+
+    def test_the_text_of_a_scan_does_not_replace_the_value_that_it_spells(self) -> None:
+        self.create("a: 30", "a: [35, 1]", "a: true")
+        self.graph.query("CREATE CONSTRAINT FOR (p:P) REQUIRE p.k IS UNIQUE")
+        expected = self.dump("G")
+        for columns, mode in itertools.product((None, ["k", "a"]), ("upsert", "sync", "overwrite")):
+            with self.subTest(columns=columns, mode=mode):
+                rows = self.graph.to_arrow("P", columns=columns).to_pylist()
+                with self.assertRaisesRegex(sluice.SluiceError, 'the string "30" replaces the value of P.a'):
+                    self.graph.load({"P": rows}, mode=mode)
+                self.graph.load({"P": [{**row, "a": json.loads(row["a"])} for row in rows]}, mode=mode)
+                self.assertEqual(self.dump("G"), expected)
+        self.graph.load({"P": [{"k": 0, "a": "30"}]}, mode="upsert", allow=["value-unfit"])
+        self.graph.load({"P": [{"k": 1, "a": "31"}]}, mode="upsert")
+        self.assertEqual([row["a"] for row in self.dump("G")], ["'30'", "'31'", "True"])
 
     def test_an_edited_cell_is_read_like_its_neighbours(self) -> None:
         self.create("d: date('2020-01-01'), z: 1", "d: 'soon', z: 'abc'")

@@ -76,6 +76,14 @@ static sluice_status is_echo(const st_node *member, st_datum text, bool *ret_is,
     return status;
 }
 
+static bool is_mark_entry(const st_node *entry)
+{
+    if (entry->kind != ST_NODE_STRING)
+        return false;
+    return strcmp(entry->text, ST_PROPERTY_EXTRA) == 0 || strcmp(entry->text, ST_MARK_AS_TEXT) == 0 ||
+           st_type_parse(entry->text, &(st_type){0});
+}
+
 const st_node *wk_find_mark(const st_extra *extra)
 {
     const st_node *mark = st_extra_find(extra, ST_EXPORT_MARK, strlen(ST_EXPORT_MARK));
@@ -83,8 +91,7 @@ const st_node *wk_find_mark(const st_extra *extra)
     if (!mark || mark->kind != ST_NODE_OBJECT)
         return NULL;
     for (const st_node *entry = mark->first; entry; entry = entry->next)
-        if (entry->kind != ST_NODE_STRING ||
-            (strcmp(entry->text, ST_PROPERTY_EXTRA) != 0 && !st_type_parse(entry->text, &(st_type){0})))
+        if (!is_mark_entry(entry))
             return NULL;
     return mark->first ? mark : NULL;
 }
@@ -139,13 +146,17 @@ static sluice_status replace_member(const wk_spelling *spelling, const st_node *
 sluice_status wk_sift_member(const wk_spelling *spelling, const st_node *member, const st_node *mark, wk_cell cell,
                              bool is_upsert, pf_buffer *kept, bool *ret_is_echo, sluice_error *err)
 {
+    const st_node *entry = mark ? st_node_member(mark, member->name) : NULL;
+
     *ret_is_echo = false;
+    if (entry && cell.kind == WK_CELL_STRING && strcmp(entry->text, ST_MARK_AS_TEXT) == 0)
+        cell.kind = WK_CELL_STORED;
     if (cell.kind > WK_CELL_NULL && !has_other_kind(member, cell))
         PF_TRY(is_echo(member, (st_datum){cell.text, cell.length}, ret_is_echo, err));
     if (!mark || member == mark)
         return SLUICE_OK;
     const bool is_unedited = *ret_is_echo || (cell.kind == WK_CELL_ABSENT && is_upsert);
-    if (is_unedited || !st_node_member(mark, member->name))
+    if (is_unedited || !entry)
         return st_extra_put(kept, member, err);
     return cell.kind > WK_CELL_NULL ? replace_member(spelling, member, cell, kept, ret_is_echo, err) : SLUICE_OK;
 }

@@ -12,6 +12,7 @@
 #include "ops/input/bind/points.h"
 #include "store/labels/source_impl.h"
 #include "store/schema/points.h"
+#include <inttypes.h>
 
 #define LOOKALIKES 2u /* their set among job->keys */
 
@@ -42,7 +43,16 @@ sluice_status bind_find_scanned(const bind_input *input, bind_field *field, cons
     return SLUICE_OK;
 }
 
-/* As in JSON Lines, and in any format's column of several kinds. `member` is NULL for a column's value. */
+/* Puts the JSON that a scan writes for the value into binder->text. `member` is NULL for a column's value. */
+static sluice_status print_stored(bind_state *binder, st_typed stored, const st_node *member, sluice_error *err)
+{
+    binder->text.length = 0;
+    if (member)
+        return st_member_json(member, st_schema_has_points(binder->base), &binder->text, err);
+    return st_datum_json(stored.type, stored.datum, &binder->text, err);
+}
+
+/* As in JSON Lines, and in any format's column of several kinds. */
 static sluice_status equals_json(bind_state *binder, uint32_t column, st_typed stored, const st_node *member,
                                  bool *ret_equal, sluice_error *err)
 {
@@ -53,9 +63,8 @@ static sluice_status equals_json(bind_state *binder, uint32_t column, st_typed s
     if (cell->kind <= WK_CELL_STORED && input->fields.items[column].scanned->type != ST_JSON &&
         !(cell->kind == WK_CELL_STORED ? input->table->columns[column].stored == ST_JSON : input->from_scan))
         return SLUICE_OK;
-    binder->text.length = binder->bytes.length = 0;
-    PF_TRY(member ? st_member_json(member, st_schema_has_points(binder->base), &binder->text, err)
-                  : st_datum_json(stored.type, stored.datum, &binder->text, err));
+    binder->bytes.length = 0;
+    PF_TRY(print_stored(binder, stored, member, err));
     if (cell->kind == WK_CELL_STRING)
         PF_TRY(st_datum_json(ST_STRING, text, &binder->bytes, err));
     *ret_equal =
@@ -110,6 +119,30 @@ static sluice_status repeats_member(bind_state *binder, const wk_cell *cell, con
     return SLUICE_OK;
 }
 
+/* A scan's column of several kinds has JSON text, which Arrow gives to Python as a string. So "30" for a stored 30 may be no edit. */
+static sluice_status check_spelled_value(bind_state *binder, uint32_t column, st_typed stored, const st_node *member,
+                                         sluice_error *err)
+{
+    const bind_input *input = binder->input;
+    const wk_cell *cell = &input->table->cells[column];
+    bind_field *field = &input->fields.items[column];
+    char shown[WK_SHOWN_ROOM];
+
+    if (cell->kind != WK_CELL_STRING || field->value.type != ST_STRING || field->scanned->type != ST_JSON ||
+        field->warned)
+        return SLUICE_OK;
+    PF_TRY(print_stored(binder, stored, member, err));
+    if (!st_canonical_equal(st_bytes_of(&binder->text), (st_datum){cell->text, cell->length}))
+        return SLUICE_OK;
+    field->warned = true;
+    BIND_WARN(binder, OP_WARN_VALUE_UNFIT, bind_subject(input, "spelled", field->name),
+              "warning: %s:%" PRIu64 ": the string %s replaces the value of %s.%s that it spells; a scan writes this "
+              "property as JSON, since it has several kinds, so parse that text, or load the Arrow table itself",
+              input->table->given.path, input->table->line, wk_shown(cell->text, cell->length, shown), input->name,
+              field->name);
+    return SLUICE_OK;
+}
+
 static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed stored, const st_node *member,
                                 sluice_error *err)
 {
@@ -130,6 +163,8 @@ static sluice_status keep_value(bind_state *binder, uint32_t column, st_typed st
         PF_TRY(equals_json(binder, column, stored, member, &equal, err));
     if (!equal)
         PF_TRY(equals_typed(binder, column, stored, &equal, err));
+    if (!equal)
+        PF_TRY(check_spelled_value(binder, column, stored, member, err));
     if (!equal && member && field->value.type == ST_STRING && binder->input->from_scan && !field->warned &&
         st_schema_has_points(binder->base) && st_point_from_node(member, &(st_point){0}))
         bind_warn_of_point_text(binder, field);

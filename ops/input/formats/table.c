@@ -281,12 +281,18 @@ static uint32_t find_shown(const imp_table *table, const st_node *member)
     return IMP_NONE;
 }
 
+/* Is the cell from a typed column, or what a string or a number of such a column becomes in JSON? */
+static bool may_be_typed(const wk_cell *cell)
+{
+    return cell->kind == WK_CELL_STORED || cell->kind == WK_CELL_STRING || cell->kind == WK_CELL_NUMBER;
+}
+
 /* Makes a cell of a typed column text again, if the mark gives it another type. */
 static void restore_types(imp_table *table, const st_node *mark)
 {
     IMP_EACH (const st_node, entry, mark->first) {
         const uint32_t i = find_shown(table, entry);
-        if (i == IMP_NONE || table->cells[i].kind != WK_CELL_STORED ||
+        if (i == IMP_NONE || !may_be_typed(&table->cells[i]) ||
             !st_type_parse(entry->text, &table->columns[i].marked_type))
             continue;
         table->columns[i].is_marked = true;
