@@ -18,7 +18,7 @@ typedef struct co_companion {
     co_receipt receipt; /* set if it was committed */
     bool in_doubt;      /* its record may have been appended, but was not acknowledged */
     bool declined;      /* another group would not take it either */
-    bool was_planned;   /* by a write that led */
+    bool was_planned;   /* by a write that led, on a base that was still of use */
 } co_companion;
 
 /* Commits a request as a companion, in place of co_write_run. After an error the caller runs it again, without a carrier. */

@@ -460,10 +460,16 @@ static void acknowledge(co_combiner *combiner, const co_guest *guest, const co_a
                                         .deleted = commit->deleted});
 }
 
+static bool has_stale_base(const co_answer *answer)
+{
+    return answer->finding == CO_FAR || answer->finding == CO_MOVED;
+}
+
 static void answer_companion(const co_guest *guest, const co_answer *answer)
 {
     co_companion *companion = guest->companion;
     companion->declined = answer->status != SLUICE_OK;
+    companion->was_planned = !has_stale_base(answer); /* queue invariant 7 */
     companion->in_doubt |= answer->tried && answer->outcome != ST_APPEND_ACKNOWLEDGED;
     if (!answer->tried || companion->in_doubt)
         return;
@@ -509,7 +515,7 @@ static void answer_guests(co_combiner *combiner, const co_member *members, uint3
             acknowledge(combiner, guest, answer);
         else if (is_sound && answer->finding == CO_MET)
             co_queue_defer(&combiner->queue, guest->slot, guest->token, guest->since); /* queue invariant 6 */
-        else if (is_sound && (answer->finding == CO_FAR || answer->finding == CO_MOVED || (member->again && retries)))
+        else if (is_sound && (has_stale_base(answer) || (member->again && retries)))
             co_queue_set_reply(&combiner->queue, guest->slot, (co_queue_reply){0}); /* queue invariant 7 */
     }
     combiner->window = winners == combiner->retried ? 2 * winners : winners - (winners > 0);

@@ -45,9 +45,9 @@ typedef struct host_companion_order { /* before its request */
 } host_companion_order;
 
 typedef enum host_companion_outcome {
-    HOST_RETURNED,  /* it must run alone */
-    HOST_DEFERRED,  /* it lost a conflict, or its carrier did not commit; another group may take it */
-    HOST_UNPLANNED, /* the same, because its carrier failed early or did not lead */
+    HOST_RETURNED, /* it must run alone */
+    HOST_DEFERRED, /* it lost a conflict, or its carrier did not commit; on an object store, another group may take it */
+    HOST_UNPLANNED, /* its carrier failed early, did not lead or had a stale base; another group may take it */
     HOST_IN_DOUBT,
     HOST_COMMITTED
 } host_companion_outcome;

@@ -146,6 +146,17 @@ class Groups(ServeTest):
         self.assertEqual(self.keys(), [0, 1, 2, 3])
         return {answer["commit"]["generation"] for answer in answers[failing:]}
 
+    def test_a_retry_of_a_finished_job_is_reported_as_repeated(self):
+        self.graphs("G")
+        self.hold()
+        self.add(insert(1), op_id=OPERATION)
+        self.release()
+        self.answers()
+        retry = self.clients[1].submit("G", "mutate", {"text": insert(1), "op_id": OPERATION}).receive()
+        first, again = (json.loads(reply["result"]["stdout"]) for reply in (self.replies[0], retry))
+        self.assertEqual((first["repeated"], again["repeated"], again["commit"]), (False, True, first["commit"]))
+        self.end()
+
     def test_companions_whose_carrier_commits_nothing_join_the_next_group(self):
         self.assertEqual(len(self.generations_behind(2)), 1)
 
@@ -174,6 +185,32 @@ class Groups(ServeTest):
         self.assertEqual({job["attempts"] for job in self.jobs()}, {1})
         self.end()
         self.assertEqual(self.keys(), [0, 1, 2, 3, 4, 9])
+        self.clean()
+
+    def test_companions_whose_base_is_stale_join_the_next_group(self):
+        # After two commits in a row, the runner plans on the head that it remembers.
+        self.graphs("G")
+        self.configure({"path": "G", "max_jobs": 1})
+        self.serve(env={"SLUICE_FAILPOINT": "publish.after_mark=stop@3,prepare.after_plan=stop@4"})
+        client = self.connect()
+        self.addCleanup(client.close)
+        for key in (7, 8):
+            self.assertIn("result", client.submit("G", "mutate", {"text": insert(key)}).receive())
+        self.clients = []
+        self.add(insert(0))
+        self.runner = self.stopped()
+        for key in (1, 2, 3, 4):
+            self.add(insert(key))
+        self.release()
+        self.until("the group runs", lambda: [job["state"] for job in self.jobs()][3:] == ["running"] * 4)
+        self.runner = self.stopped()
+        no_host = {"SLUICE_SOCKET": os.path.join(self.sockets, "absent")}
+        self.assertEqual(self.say(self.start("load", "G", "P=" + self.write("p.csv", "id\n9\n"), env=no_host)).code, 0)
+        self.release()
+        _, *companions = self.answers()
+        self.assertEqual(len({each["commit"]["generation"] for each in companions}), 1)
+        self.end()
+        self.assertEqual(self.keys(), [0, 1, 2, 3, 4, 7, 8, 9])
         self.clean()
 
     def test_companions_that_lose_a_conflict_run_alone(self):
