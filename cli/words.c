@@ -207,6 +207,8 @@ static int finish(cli_run *run, sluice_status status, sluice_error *err)
         /* As in `sluice scan ... | head`: the exit status alone reports that the output is incomplete. */
         bool unread =
             status == SLUICE_IO && pf_output_is_unread(run->out) && run->call.op && !(run->call.op->traits & OP_WRITES);
+        if (unread)
+            pf_hint(err, "the program that reads the output has closed it");
         if (!unread || run->arguments.json)
             cli_print_error(run, err);
         if (run->arguments.json && !run->call.explained)
