@@ -6,7 +6,6 @@
 #include "store/format/mix.h"
 #include "store/labels/bare_names.h"
 #include "store/labels/source_impl.h"
-#include "store/schema/nearest.h"
 #include "store/schema/open_hint.h"
 #include <ctype.h>
 
@@ -169,20 +168,6 @@ static sluice_status open_end(bind_state *binder, bind_input *input, bind_role e
             st_source_open_scope(binder->snapshot, &(st_scope){.count = name[0] != '\0', .labels = &name}, own, err));
     }
     return keep_source(binder, hash, *own, err);
-}
-
-/* A bare name may be a misspelled one. But Post and Host are two words, so a few letters of difference are only advice. */
-static void report_new_name(bind_state *binder, const bind_input *input)
-{
-    if (input->only || imp_is_label_name(input->name))
-        return;
-    const char *nearest = st_schema_nearest(binder->base, input->name);
-    if (!nearest)
-        return;
-    const bool is_same_word = imp_is_similar(nearest, input->name);
-    op_warn(binder->job->call, is_same_word ? OP_WARN_NAME_SIMILAR : OP_WARN_NAME_NEW,
-            "warning: %s is new to the graph, which has %s; if it is meant to be, write :%s", input->name, nearest,
-            input->name);
 }
 
 static sluice_status open_source(bind_state *binder, bind_input *input, bool *ret_is_new, sluice_error *err)
@@ -351,7 +336,7 @@ static sluice_status open_input(bind_state *binder, bind_input *input, sluice_er
         PF_TRY(st_labels_add(&input->labels, source->type ? st_type_label(source->type, i) : source->scope.labels[i],
                              err));
     if (is_new && input->labels.count > 0)
-        report_new_name(binder, input);
+        PF_TRY(bind_check_new_name(binder, input, err));
     for (bind_role end = BIND_FROM; input->edge && end <= BIND_TO; end++)
         PF_TRY(open_end(binder, input, end, err));
     PF_TRY(bind_open_fields(binder, err));

@@ -77,6 +77,9 @@ sluice_status bind_grow_columns(bind_state *binder, const bind_segment *segment,
 sluice_status bind_check_unfilled(const bind_state *binder, const bind_unfilled *unfilled, st_snapshot *base,
                                   sluice_error *err);
 
+/* new_names.c: raises the doubts about an input whose name the base lacks. Its fields need not be open. */
+sluice_status bind_check_new_name(bind_state *binder, const bind_input *input, sluice_error *err);
+
 /* routes.c: after all phases. */
 sluice_status bind_write_layout(bind_state *binder, pf_buffer *layout, sluice_error *err);
 
