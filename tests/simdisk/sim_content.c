@@ -17,6 +17,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #define SIZES_MAX 16u /* of one file that a chosen power loss tells apart */
 
@@ -208,6 +209,26 @@ bool pf_sim_content_zero(pf_sim_disk *disk, uint32_t slot, uint64_t size, uint64
     return old >= size || write_range(disk, slot, old, size, NULL, serial, ret_written);
 }
 
+/*
+ * Is a buffer of this length likely to be a new mapping? If so, this maps the kernel's zero page to all of it.
+ *
+ * AddressSanitizer maps each large block anew, and a log's segment is mostly zeros. Writing those into the buffer would
+ * make the kernel allocate, clear and free every page, which is a third of the time of a sweep.
+ */
+static bool prepare_new_mapping(void *bytes, uint64_t length)
+{
+#ifdef __SANITIZE_ADDRESS__
+    enum { MAPPED_LEAST = 128 * 1024 };
+    if (length < MAPPED_LEAST)
+        return false;
+    const size_t skew = (uintptr_t)bytes % SIM_PAGE;
+    return madvise((uint8_t *)bytes - skew, skew + length, MADV_POPULATE_READ) == 0;
+#else
+    (void)bytes, (void)length;
+    return false;
+#endif
+}
+
 size_t pf_sim_content_read(const sim_inode *inode, uint64_t offset, void *bytes, size_t length)
 {
     uint8_t *to = bytes;
@@ -216,13 +237,15 @@ size_t pf_sim_content_read(const sim_inode *inode, uint64_t offset, void *bytes,
     if (offset >= inode->size)
         return 0;
     end = length < inode->size - offset ? offset + length : inode->size;
+    const bool spares_equal_pages = prepare_new_mapping(bytes, end - offset);
     for (uint64_t at = offset; at < end;) {
         uint64_t from = at % SIM_PAGE, part = SIM_PAGE - from < end - at ? SIM_PAGE - from : end - at;
         const sim_page *page = inode->cached[at / SIM_PAGE];
-        if (page != NULL) /* GCC would expand a memcpy of at most a page to `rep movs`, which is slow for a few bytes */
+        if (page == NULL)
+            page = &zero_page;
+        /* GCC would expand a memcpy of at most a page to `rep movs`, which is slow for a few bytes. */
+        if (!spares_equal_pages || memcmp(to + (at - offset), page->bytes + from, (size_t)part) != 0)
             memmove(to + (at - offset), page->bytes + from, (size_t)part);
-        else
-            memset(to + (at - offset), 0, (size_t)part);
         at += part;
     }
     return (size_t)(end - offset);
