@@ -1,5 +1,6 @@
 """optimize codes edges by key directories, and verify, status, gc, backups, merges and salvage know those files."""
 
+import functools
 import json
 import uuid
 from pathlib import Path
@@ -18,6 +19,7 @@ FORCED = {"SLUICE_TEST_PACK": "1"}
 DIRECTORY_BATCH = 2048
 
 
+@functools.cache
 def make_key(number: int) -> str:
     return str(uuid.uuid5(uuid.NAMESPACE_OID, str(number)))
 

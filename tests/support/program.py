@@ -53,6 +53,12 @@ class Result:
         return json.loads(self.out.splitlines()[-1])["error"]
 
 
+@functools.lru_cache(maxsize=1 << 18)
+def sort_members(line):
+    """A line of JSON with its members in the order of their names. Tests compare the same rows again and again."""
+    return json.dumps(json.loads(line), sort_keys=True)
+
+
 def become_subreaper():
     """Orphans of the program become our children, so that one left running is seen."""
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
@@ -262,7 +268,8 @@ class ProgramTest(unittest.TestCase):
     def content(self, graph="G"):
         """Everything that the graph says it holds, in an order of its own."""
         counts = self.done("count", graph, "--json").document
-        return {name: sorted(json.dumps(row, sort_keys=True) for row in self.rows(name, graph)) for name in counts}
+        scans = {name: self.done("scan", graph, name, "--json").out for name in counts}
+        return {name: sorted(sort_members(line) for line in out.split("\n") if line) for name, out in scans.items()}
 
     def clean(self, graph="G"):
         self.assertEqual(self.done("verify", graph, "--json").document["problems"], [])
