@@ -29,7 +29,7 @@ typedef struct st_source_state {
     st_part only;
     st_form form;
     bool as_stored;                /* its name was type:NAME */
-    bool for_export;               /* `_extra` has marks */
+    bool for_export;               /* `_extra` marks every echo */
     bool for_groups;               /* equal numbers in a column of several kinds get equal texts: 10.0 becomes 10 */
     bool folds;                    /* the case of an alias does not matter */
     const st_column **row_columns; /* kept for the next st_stored_row: a wide one would be mapped for each row */
@@ -74,8 +74,8 @@ typedef struct st_projected {
     bool labels;                    /* a null stands for the type's labels */
     bool as_text;                   /* values of any type are shown as strings */
     bool same_type;                 /* as the part's column has */
-    bool has_marks;                 /* it is `_extra` in an export */
-    char stored_type[ST_TYPE_TEXT]; /* the name of that type, if an export has the column in another; else empty */
+    bool has_marks;                 /* it is `_extra`, and some rows may need the mark */
+    char stored_type[ST_TYPE_TEXT]; /* the name of that type, if Arrow has the column in another; else empty */
     const char *echo_mark;          /* the mark of a cell that shows a member */
     st_node mark;                   /* of the current row */
     st_column_builder *builder;
@@ -88,7 +88,7 @@ typedef struct st_projection {
     uint32_t count;
     int extra;   /* the position of `_extra` if it is needed, or -1 */
     bool stored; /* the part's columns are the result */
-    bool for_groups;
+    bool for_groups, for_export;
     bool has_points; /* the schema does */
     st_converter scratch;
 } st_projection;

@@ -20,8 +20,11 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
                                   uint32_t count, st_projection *ret_projection, sluice_error *err)
 {
     const int extra = source->state->members ? st_extra_column(type) : -1;
+    const bool is_arrow = source->type && source->state->form == ST_FORM_ARROW;
+    bool may_mark = source->state->for_export;
     *ret_projection =
         (st_projection){.type = type, .extra = -1, .stored = true, .for_groups = source->state->for_groups};
+    ret_projection->for_export = source->state->for_export;
     ret_projection->has_points = st_schema_has_points(source->schema);
     PF_TRY(PF_NEW(ret_projection->columns, count, err));
     ret_projection->count = count;
@@ -37,12 +40,14 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
         own->same_type = own->at >= 0 && st_stored_type(source->schema, type, (uint32_t)own->at) == own->spec->type;
         ret_projection->stored &= own->same_type && !own->member && !own->labels;
         ret_projection->extra = own->member ? extra : ret_projection->extra;
-        own->has_marks = source->state->for_export && extra >= 0 && own->at == extra;
-        own->echo_mark = source->state->form == ST_FORM_ARROW && own->as_text ? ST_MARK_AS_TEXT : ST_PROPERTY_EXTRA;
-        if (source->state->for_export && source->state->form == ST_FORM_ARROW && !own->same_type)
+        own->echo_mark = is_arrow && own->as_text ? ST_MARK_AS_TEXT : ST_PROPERTY_EXTRA;
+        may_mark |= is_arrow && own->as_text && own->member;
+        if (is_arrow && own->member && !own->same_type)
             (void)snprintf(own->stored_type, sizeof own->stored_type, "%s",
                            st_type_name(st_stored_type(source->schema, type, (uint32_t)own->at)));
     }
+    for (uint32_t i = 0; i < count; i++)
+        ret_projection->columns[i].has_marks = may_mark && extra >= 0 && ret_projection->columns[i].at == extra;
     return SLUICE_OK;
 }
 
@@ -126,21 +131,27 @@ static sluice_status append_value(st_projection *projection, const st_projected 
     return st_append_datum(own->target, value.datum, err);
 }
 
-/* Appends the row's members and, if a cell needs one, the mark of an export. */
+/* Appends the row's members and, if a cell needs one, the mark. In a scan, only the text of another kind of value needs it. */
 static sluice_status append_marked(st_projection *projection, st_column_builder *target, const st_column *const *stored,
                                    uint64_t row, const st_extra *extra, sluice_error *err)
 {
     st_node mark = {.kind = ST_NODE_OBJECT, .name = ST_EXPORT_MARK, .name_length = strlen(ST_EXPORT_MARK)};
     pf_buffer *json = &projection->scratch.back;
+    bool is_needed = false;
     for (uint32_t i = projection->count; i-- > 0;) {
         st_projected *own = &projection->columns[i];
         const char *place = own->stored_type;
+        const st_node *shown = NULL;
         if (!own->member)
             continue;
-        if (st_column_is_null(stored[own->at], row))
-            place = st_extra_find(extra, own->member, strlen(own->member)) ? own->echo_mark : "";
+        if (st_column_is_null(stored[own->at], row)) {
+            shown = st_extra_find(extra, own->member, strlen(own->member));
+            place = shown ? own->echo_mark : "";
+        }
         if (!place[0])
             continue;
+        const bool is_string = shown && shown->kind == ST_NODE_STRING;
+        is_needed |= projection->for_export || (own->as_text && !is_string);
         own->mark = (st_node){.kind = ST_NODE_STRING,
                               .name = own->member,
                               .name_length = strlen(own->member),
@@ -150,7 +161,7 @@ static sluice_status append_marked(st_projection *projection, st_column_builder 
         mark.first = &own->mark;
         mark.count++;
     }
-    if (mark.count == 0 || st_extra_find(extra, mark.name, mark.name_length)) /* a property may have that name */
+    if (!is_needed || st_extra_find(extra, mark.name, mark.name_length)) /* a property may have that name */
         return st_append_from(target, stored[projection->extra], row, err);
     json->length = 0;
     for (const st_node *member = extra->first; member; member = member->next)

@@ -164,6 +164,18 @@ class EditedExports(ProgramTest):
         self.graph.load({"P": [{"k": 1, "a": "31"}]}, mode="upsert")
         self.assertEqual([row["a"] for row in self.dump("G")], ["'30'", "'31'", "True"])
 
+    def test_the_dicts_of_a_scan_of_a_type_keep_every_kind(self) -> None:
+        self.create("a: 'x', b: 5, c: [1]", "a: 30, b: '7', c: true", "a: 'y', b: 6, c: [2]")
+        self.graph.query("MATCH (p:P) CREATE (q:P:Staff) SET q = properties(p) DELETE p")
+        expected = self.dump("G")
+        texts = self.graph.to_arrow("P_Staff").to_pylist()
+        self.assertEqual(sorted(row["b"] for row in texts), ["5", "6", "7"])
+        parsed = [{**row, "_extra": json.loads(row["_extra"])} for row in texts]
+        for rows, mode in itertools.product((texts, parsed), ("upsert", "sync", "overwrite")):
+            with self.subTest(mode=mode, is_parsed=rows is parsed):
+                self.graph.load({"P_Staff": rows}, mode=mode)
+                self.assertEqual(self.dump("G"), expected)
+
     def test_an_edited_cell_is_read_like_its_neighbours(self) -> None:
         self.create("d: date('2020-01-01'), z: 1", "d: 'soon', z: 'abc'")
         self.done("export", "G", "out")

@@ -190,6 +190,17 @@ static sluice_status read_cell(const wk_input *input, wk_record *record, uint32_
     return SLUICE_OK;
 }
 
+/* A dict from Arrow has `_extra` as a string. Reading it has removed its escapes in place, so the field is that object now. */
+static sluice_status read_extra(const wk_rows *rows, wk_record *record, wk_cell *ret_cell, sluice_error *err)
+{
+    const uint32_t field = find_field(record->mapping, (uint32_t)rows->extra);
+
+    PF_TRY(read_cell(rows->input, record, field, ret_cell, err));
+    if (ret_cell->kind == WK_CELL_STRING && ret_cell->length > 0 && ret_cell->text[0] == '{')
+        record->fields[field].flags = WK_FIELD_OBJECT;
+    return SLUICE_OK;
+}
+
 /* Makes the record's echoes null, and fills `kept`. */
 static sluice_status sift_members(const wk_rows *rows, wk_record *record, const st_extra *extra, pf_buffer *kept,
                                   sluice_error *err)
@@ -221,7 +232,7 @@ sluice_status wk_add_without_echoes(wk_rows *rows, wk_record *record, wk_fault *
     sluice_status status;
 
     if (rows->extra >= 0 && format->clear && !record->fault && record->mapping->present[rows->extra])
-        PF_TRY(read_cell(rows->input, record, find_field(record->mapping, (uint32_t)rows->extra), &cell, err));
+        PF_TRY(read_extra(rows, record, &cell, err));
     if (cell.length == 0 || cell.text[0] != '{')
         return format->add(rows, record, fault, err);
     PF_TRY(pf_buffer_append(&given, cell.text, cell.length, err)); /* the next cell's text may replace it */

@@ -10,7 +10,7 @@
  * So `price` was written as an echo, and if its cell is empty now, the value has been removed. Without a mark, a member
  * beside an empty cell is the value. `day` is a date, although its column in Arrow has another type for the sake of other rows.
  * An echo in an Arrow column of strings is marked ST_MARK_AS_TEXT. These two marks still hold after a program has turned the rows
- * into JSON or dicts, where "30" would otherwise be an edit of 30.
+ * into JSON or dicts, where "30" would otherwise be an edit of 30. So a type's scan in Arrow marks the rows with such text too.
  */
 #ifndef WORKER_INGEST_ECHO_H
 #define WORKER_INGEST_ECHO_H
