@@ -23,6 +23,7 @@ typedef struct endpoint {
     candidate *candidates;
     uint32_t count;    /* 0: a question is open */
     const char *named; /* the one type that options or names allow; NULL */
+    const char *label; /* that the heading gives, if no type has that name; NULL */
     uint64_t found;    /* rows whose endpoint some candidate has */
     bool shared;       /* some endpoint is a key of several */
     imp_example missing;
@@ -42,6 +43,27 @@ static bool has_space(const imp_inference *in, const imp_type *node, const char 
     }
     return strcmp(node->name, space) == 0 ||
            (space[0] && strcmp(node->name, imp_shared_type(in->job, (wk_name){space, strlen(space)})) == 0);
+}
+
+/* Has the graph generated the keys of these nodes, and does no input list any? */
+static bool has_generated_keys(const imp_type *node)
+{
+    return node->known && st_has_generated_key(node->known) && !(node->key_count && node->key[0]->values.count > 0);
+}
+
+/* Keeps the candidates whose nodes statements may have given the label, if there are any. */
+static bool narrow_by_label(endpoint *e, const char *label)
+{
+    uint32_t kept = 0;
+
+    for (const candidate *c = e->candidates; c < e->candidates + e->count; c++)
+        if (has_generated_keys(c->node) && st_type_may_have_label(c->node->known, label))
+            e->candidates[kept++] = *c;
+    if (kept == 0)
+        return false;
+    e->count = kept;
+    e->label = label;
+    return true;
 }
 
 typedef enum clue { BY_SPACE, BY_COLUMN, BY_NAME, BY_NAMED_KEY } clue;
@@ -258,6 +280,8 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
                               narrow(in, e, BY_COLUMN, stated ? stated : heading.name.text);
     if (!named && !chosen && !stated)
         named = narrow(in, e, BY_NAME, group->file_ends[end]);
+    if (!named && !chosen && stated)
+        named = narrow_by_label(e, stated);
     const char *wanted = chosen ? chosen : stated;
     e->named = named && e->count == 1 ? e->candidates->node->name : NULL;
     if (e->count > 0 && (named || !wanted || (!chosen && job->schema_only)))
@@ -633,6 +657,8 @@ static bool needs_probe(const imp_job *job, const imp_group *group)
         return is_open(group);
     bool checked = !group->type->known || job->options.skip_bad_rows || group->endpoints[0].candidates->node->first ||
                    group->endpoints[1].candidates->node->first;
+    for (int end = 0; end < 2; end++) /* they may be unique values */
+        checked |= has_generated_keys(group->endpoints[end].candidates->node);
     if (is_open(group) || group->source->table->choices.creates_nodes)
         return true;
     return !job->sampled && (checked || imp_creates_nodes(group->source->table, NULL));
@@ -653,6 +679,51 @@ static void imply_bare_nodes(const imp_job *job, const imp_group *group)
     }
     group->endpoints[0].candidates->node->implied = group->endpoints[1].candidates->node->implied = true;
 }
+
+/* ---- nodes with generated keys ---- */
+
+const char *imp_find_endpoint_label(const imp_group *group, int end)
+{
+    const endpoint *e = &group->endpoints[end];
+    const imp_type *node = e->candidates->node;
+
+    if (e->label)
+        return e->label;
+    if (e->count > 1 || (has_generated_keys(node) && !st_type_has_label(node->known, node->name)))
+        return "";
+    return node->name;
+}
+
+/* Are some endpoints no keys, although they may mean nodes with generated keys? */
+static bool may_be_unique_values(const endpoint *e)
+{
+    for (const candidate *c = e->candidates; e->missing.shown && c < e->candidates + e->count; c++)
+        if (has_generated_keys(c->node) && (c->hits > 0 || !e->found))
+            return true;
+    return false;
+}
+
+static sluice_status check_generated_keys(imp_inference *in, sluice_error *err)
+{
+    const imp_group *edges = NULL;
+
+    if (in->job->options.mode == CO_LOAD_DELETE || (in->job->schema_only && !in->job->as_loaded))
+        return SLUICE_OK;
+    IMP_EACH (const imp_group, group, in->groups)
+        for (int end = 0; has_candidates(group) && end < 2; end++)
+            if (!edges && may_be_unique_values(&group->endpoints[end]))
+                edges = group;
+    if (!edges)
+        return SLUICE_OK;
+    PF_TRY(imp_need_all_rows(in->job, err));
+    IMP_EACH (const imp_group, group, in->groups)
+        for (int end = 0; has_candidates(group) && end < 2; end++)
+            PF_TRY(check_type_column(in, group, end, err));
+    PF_TRY(imp_require_answers(in->job, err));
+    return imp_leave_to_binder(in, edges, err);
+}
+
+/* ---- the step ---- */
 
 sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
 {
@@ -693,6 +764,7 @@ sluice_status imp_find_endpoints(imp_inference *in, sluice_error *err)
     IMP_EACH (imp_group, group, in->groups)
         if (group->probed)
             PF_TRY(check_references(in, group, err));
+    PF_TRY(check_generated_keys(in, err));
     IMP_EACH (imp_group, group, in->groups) {
         for (int end = 0; group->probed && has_candidates(group) && end < 2; end++)
             PF_TRY(decide(in, group, end, err));

@@ -8,6 +8,7 @@
  *   profile.c      what its values say: triples, and likely endpoints
  *   false_edges.c  nodes with columns that are named like endpoints
  *   links.c        foreign keys, and other rows that might become edges
+ *   generated_keys.c  edges that only a load by label can take
  */
 #ifndef OPS_INPUT_INFER_QUESTIONS_H
 #define OPS_INPUT_INFER_QUESTIONS_H
@@ -51,6 +52,12 @@ typedef struct imp_reference { /* an endpoint column with values that no key has
 sluice_status imp_find_reference(imp_inference *in, const imp_reference *reference, bool *ret_found, sluice_error *err);
 /* Applies --positions: the set of such a type then holds its row numbers. */
 sluice_status imp_number_rows(imp_inference *in, sluice_error *err);
+
+/* ---- generated_keys.c ---- */
+
+/* Always fails, because these edges need a load by label. Sets job->binds_edges if that load can take all inputs. */
+sluice_status imp_leave_to_binder(imp_inference *in, const imp_group *edges, sluice_error *err);
+const char *imp_find_endpoint_label(const imp_group *group, int end); /* endpoints.c; "" if several are possible */
 
 /* ---- integers.c ---- */
 

@@ -1,0 +1,64 @@
+/*
+ * Edges that name nodes with generated keys by their unique values.
+ *
+ * A plan maps endpoints only to keys, so it cannot load such edges. A load by label can (ops/input/bind/chosen_edges.c). Inference
+ * therefore assumes the --endpoints that it has detected, sets job->binds_edges and fails. The import then starts that load.
+ */
+#include "ops/input/bind/binder.h"
+#include "ops/input/infer/questions.h"
+
+/* A load by label puts all rows of an input under the input's name, and infers no key. Returns NULL if that suits the group, and
+ * otherwise a hint. */
+static const char *find_obstacle(imp_job *job, const imp_group *group)
+{
+    const imp_table *table = group->source->table;
+    const char *name = group->type->name, *path = table->given.path;
+    char word[PF_WORD_BYTES];
+
+    if (imp_option(job, "plan-out")->given)
+        return "a plan cannot do that, so import the edges without one";
+    if (group->source->group_count > 1 || table->converted || table->envelope)
+        return imp_format(job, "split %s into one CSV file for each type", path);
+    if (!group->edge && !group->type->known)
+        return imp_format(job, "import %s first, in a command of its own", path);
+    if (strcmp(name, bind_name_of(job, table->number)) != 0)
+        return imp_format(job, "name the input, as in %s", pf_word(word, imp_format(job, "%s=%s", name, path)));
+    return NULL;
+}
+
+static sluice_status assume_endpoints(imp_job *job, const imp_group *group, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const char *ends[2];
+    uint32_t usual[2];
+
+    const bool has_usual_columns = bind_find_ends(table, usual) && memcmp(usual, group->ends, sizeof usual) == 0;
+    for (int end = 0; end < 2; end++) {
+        ends[end] = imp_find_endpoint_label(group, end);
+        if (!has_usual_columns)
+            ends[end] = imp_format(job, "%s:%s", ends[end], table->columns[group->ends[end]].name);
+    }
+    const char *value = imp_format(job, "%s,%s", ends[0], ends[1]);
+    op_on_info(job->call,
+               imp_format(job, "%s: edges from column %s to column %s, which name their nodes by unique values",
+                          table->given.path, table->columns[group->ends[0]].name, table->columns[group->ends[1]].name));
+    if (group->doubt)
+        op_warn(job->call, OP_WARN_KIND_DOUBTFUL, "%s", group->doubt);
+    return imp_assume(job, "endpoints", group->type->name, value, &(bool){false}, err);
+}
+
+sluice_status imp_leave_to_binder(imp_inference *in, const imp_group *edges, sluice_error *err)
+{
+    imp_job *job = in->job;
+    const char *hint = NULL;
+
+    for (const imp_group *group = in->groups; group && !hint; group = group->next)
+        hint = find_obstacle(job, group);
+    job->binds_edges = !hint;
+    IMP_EACH (const imp_group, group, in->groups)
+        if (job->binds_edges && group->edge)
+            PF_TRY(assume_endpoints(job, group, err));
+    return imp_fail(edges->source->table, 0, SLUICE_USAGE, hint, err,
+                    "%s joins nodes with generated keys, which must be found by their unique values",
+                    edges->type->name);
+}
