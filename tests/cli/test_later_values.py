@@ -122,6 +122,16 @@ class LaterValues(ProgramTest):  # type: ignore[misc]
             self.done(*words)
             self.expect(words[1], [1.5, 3.25])
 
+    def test_accepted_zeros_do_not_admit_a_shorter_value(self) -> None:
+        self.save("1.10", "1.11")
+        self.done("import", "G", "P.csv")
+        self.save("1.10", "1.11", "1.1")
+        sync = "import", "G", "P.csv", "--mode", "sync", "--evolve"
+        self.assertRegex(self.refused(4, *sync).err, "from 1 to 2 decimals.*confirm its guessed type with --type")
+        self.done(*sync, "--type", "P.v=float64")
+        self.save("1.10", "1.11", "1.1", "2")
+        self.done(*sync)
+
     def test_a_version_is_refused_in_a_sync(self) -> None:
         self.save("1.9")
         for words in self.routes():

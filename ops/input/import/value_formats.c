@@ -489,7 +489,10 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     } else if (digits->changes & BIT(change = WK_CHANGE_SHORTENED) && !digits->has_fraction && stored != ST_FLOAT64) {
         cause = "looks like an integer that a spreadsheet has rounded";
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && wk_may_be_versions(digits->decimals)) {
-        cause = "loses its trailing zeros as a float, although other values have more or fewer decimals";
+        cause = imp_format(job,
+                           "loses its trailing zeros as a float, and the values have from %d to %d decimals, so "
+                           "versions such as 1.1 and 1.10 would be equal",
+                           __builtin_ctz(digits->decimals), 31 - __builtin_clz(digits->decimals));
         code = OP_WARN_SPELLING_LOST;
     } else if (digits->changes & BIT(change = WK_CHANGE_ZEROS) && floats.is_key) {
         cause = "loses its trailing zeros as a float, so it may name the node of another key";
@@ -501,9 +504,11 @@ imp_finding_note imp_doubt_digits(imp_job *job, const char *type, const char *co
     const char *as_floats =
         imp_type_flag(job, type, column,
                       is_list ? "list<float64>" : imp_format(job, "float64%s", floats.options ? floats.options : ""));
-    return (imp_finding_note){
-        code, imp_format(job, "%s %s; if %s.%s holds floats, add %s%s", values->changed[change], cause, type, column,
-                         as_floats, stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
+    const char *remedy = stored == ST_FLOAT64 ? "confirm its guessed type with" : "add";
+    return (imp_finding_note){code,
+                              imp_format(job, "%s %s; if %s.%s holds floats, %s %s%s", values->changed[change], cause,
+                                         type, column, remedy, as_floats,
+                                         stored == WK_UNTYPED ? imp_format(job, "; %s keeps the text", as_text) : "")};
 }
 
 /* Has it such a word, as `start_date`, `OrderDate` and `created` do, but not `update`? */
