@@ -106,8 +106,6 @@ static host_job *find_twin(const rpc_request *request, const host_graph *graph, 
             continue;
         if (!job->reads && !job->hold.on && must_run) /* its reply promised less */
             continue;
-        if (job->state == HOST_ENDED && !pf_id_is_nil(&job->commit)) /* only the log reports a retry as repeated */
-            continue;
         bool good = job->state != HOST_ENDED || (job->failed.code == SLUICE_OK && job->exit == 0 && !job->inputs);
         if (job->graph == graph && job->operation_given && pf_id_equal(&job->operation, operation) &&
             memcmp(&job->request, digest, sizeof *digest) == 0 && good)

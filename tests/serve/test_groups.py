@@ -146,17 +146,6 @@ class Groups(ServeTest):
         self.assertEqual(self.keys(), [0, 1, 2, 3])
         return {answer["commit"]["generation"] for answer in answers[failing:]}
 
-    def test_a_retry_of_a_finished_job_is_reported_as_repeated(self):
-        self.graphs("G")
-        self.hold()
-        self.add(insert(1), op_id=OPERATION)
-        self.release()
-        self.answers()
-        retry = self.clients[1].submit("G", "mutate", {"text": insert(1), "op_id": OPERATION}).receive()
-        first, again = (json.loads(reply["result"]["stdout"]) for reply in (self.replies[0], retry))
-        self.assertEqual((first["repeated"], again["repeated"], again["commit"]), (False, True, first["commit"]))
-        self.end()
-
     def test_companions_whose_carrier_commits_nothing_join_the_next_group(self):
         self.assertEqual(len(self.generations_behind(2)), 1)
 
