@@ -41,11 +41,14 @@ class NewNames(ProgramTest):
         self.assertEqual(self.ask("MATCH (n) RETURN count(*)"), [(6,)])
 
     def test_likely_nodes_are_loaded(self) -> None:
+        self.ask("CREATE CONSTRAINT FOR (n:Tag) REQUIRE n.name IS UNIQUE")
         for name, header in (("Visit", "id,person_id,place_id"), ("Trip", "personID,placeID,tripID"),
                              ("Parcel", "number,orderID,placeID"), ("Note", "person_id,text"),
                              ("Photo", "person,place"), ("Q1", "person,place"),
                              ("FAQ", "question,person,place"), ("STAFF", "EMP_ID,DEPT_ID"),
-                             ("BILL", "person_id,place_id,no:ID"), ("Stay", "person_id,place_id:IGNORE")):
+                             ("BILL", "person_id,place_id,no:ID"), ("Stay", "person_id,place_id:IGNORE"),
+                             ("Invoice", "person_id,invoice_number,orderID"), ("Line", "orderID,place_id,pay_id"),
+                             ("SKU", "sku,name"), ("A:B", "Person.id,Place.id")):
             with self.subTest(name):
                 self.assertNotIn("warning", self.done("load", "G", self.input(name, header)).err)
                 self.assertEqual(self.graph.count(":" + name), 1)

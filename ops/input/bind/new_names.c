@@ -4,10 +4,10 @@
  *
  * Those rows would become nodes. That is doubtful if two columns refer to other nodes, and the rows have no identity of their own.
  * A column refers to nodes if it names a label's key or unique property, as Person.id and orderID do. An identity is a column such
- * as `id`, an id that is named after the input, or any other column that comes first.
+ * as `id`, an id or a number that is named after the input, a further id that names no label, or any other column that comes first.
  *
  * A name in capitals, such as WORKS_AT, is the usual spelling of a relationship type, so it needs less evidence. Its first column is
- * not taken for an identity, and each of its first two may name only a label, only a unique property, or any id.
+ * not taken for an identity, and each of its first two may name only a label or any id. One of them may name only a unique property.
  */
 #include "ops/input/bind/leader.h"
 #include "store/schema/nearest.h"
@@ -29,12 +29,19 @@ static void report_similar_name(bind_state *binder, const bind_input *input)
 
 /* ---- columns that refer to nodes ---- */
 
-typedef enum evidence { NAMES_NOTHING, NAMES_SOME_ID, NAMES_ONE_PART, NAMES_ID_PROPERTY, NAMES_BOTH_PARTS } evidence;
+typedef enum evidence {
+    NAMES_NOTHING,
+    NAMES_SOME_ID,
+    NAMES_PROPERTY,
+    NAMES_LABEL,
+    NAMES_ID_PROPERTY,
+    NAMES_BOTH_PARTS
+} evidence;
 
 typedef struct reference {
     const char *column;
     evidence evidence;
-    const st_rule *rule; /* the constraint that the column names best; NULL below NAMES_ONE_PART */
+    const st_rule *rule; /* the constraint that the column names best; NULL below NAMES_PROPERTY */
 } reference;
 
 static bool identifies_nodes(const st_rule *rule)
@@ -54,7 +61,9 @@ static evidence weigh_column(const char *column, const char *label, const char *
     const bool is_id = strcasecmp(property, "id") == 0 || imp_refers_to(property, label);
     if (imp_ends_in_id(column) && (names_property || (names_label && is_id)))
         return NAMES_ID_PROPERTY;
-    return names_label || names_property ? NAMES_ONE_PART : NAMES_NOTHING;
+    if (names_label)
+        return NAMES_LABEL;
+    return names_property ? NAMES_PROPERTY : NAMES_NOTHING;
 }
 
 static reference find_reference(const st_schema *schema, const char *column)
@@ -78,6 +87,17 @@ static bool describes_own_nodes(const bind_input *input, const wk_heading *headi
            (imp_ends_in_id(column) && imp_refers_to(column, input->name));
 }
 
+/* Is the column a number or code that is named after the input, as invoice_number is? */
+static bool numbers_own_nodes(const bind_input *input, const char *column)
+{
+    const size_t length = strlen(input->name);
+
+    if (strncasecmp(column, input->name, length) != 0)
+        return false;
+    const char *rest = column + length + strspn(column + length, "_ ");
+    return wk_is_one_of(rest, strlen(rest), "no number key code");
+}
+
 /* A single capital, as in Q1, is also the usual spelling of a label. */
 static bool is_in_capitals(const char *name)
 {
@@ -99,7 +119,9 @@ static bool find_likely_ends(bind_state *binder, const bind_input *input, refere
         const char *column = imp_format(binder->job, "%.*s", (int)heading->name.length, heading->name.text);
         if (imp_has_word(heading, "IGNORE"))
             continue;
-        if (describes_own_nodes(input, heading, column))
+        if (describes_own_nodes(input, heading, column) || numbers_own_nodes(input, column))
+            return false;
+        if (count == 2 && imp_ends_in_id(column) && !find_reference(binder->base, column).rule)
             return false;
         if (count == 2 || !column[0]) /* pandas writes its index without a name */
             continue;
@@ -111,7 +133,7 @@ static bool find_likely_ends(bind_state *binder, const bind_input *input, refere
         else if (count == 0 && !has_capitals)
             return false;
     }
-    return count == 2;
+    return count == 2 && (ends[0].evidence != NAMES_PROPERTY || ends[1].evidence != NAMES_PROPERTY);
 }
 
 /* ---- the doubt ---- */
@@ -159,7 +181,7 @@ sluice_status bind_check_new_name(bind_state *binder, const bind_input *input, s
     if (input->only || imp_is_label_name(input->name))
         return SLUICE_OK;
     report_similar_name(binder, input);
-    if (input->edge || !find_likely_ends(binder, input, ends))
+    if (input->edge || strchr(input->name, ':') || !find_likely_ends(binder, input, ends))
         return SLUICE_OK;
     const char *remedy = format_edge_remedy(binder, input->name, ends);
     if (strcmp(ends[0].column, ends[1].column) == 0) /* no node can have both, so this is more than a doubt */
