@@ -9,6 +9,7 @@
 #include "store/schema/nearest.h"
 #include "store/schema/open_hint.h"
 #include "store/schema/points.h"
+#include "worker/ingest/echo.h"
 #include <string.h>
 
 static const mut_binding *binding_of(const mut_job *job)
@@ -334,11 +335,23 @@ done:
     return status;
 }
 
+/* Only a load can restore the values that such a mark describes. */
+static bool has_export_mark(const st_node *member)
+{
+    return member->kind == ST_NODE_OBJECT && mut_gives_all_spilled(member) &&
+           wk_find_mark(&(st_extra){.first = member->first});
+}
+
 /* What spills is left to mut_settle_extra. */
 static sluice_status set(mut_job *job, const mut_record *record, mut_object *object, sluice_error *err)
 {
     for (const st_node *member = record->set ? record->set->first : NULL; member && !mut_failed(job);
          member = member->next) {
+        if (has_export_mark(member)) {
+            mut_fault(job, job->record, SLUICE_INPUT_SYNTAX, "_extra has the member _stored of an export or a scan");
+            mut_hint(job, "load such rows with the mode upsert, or set only the properties that change");
+            return SLUICE_OK;
+        }
         const bool is_outside = spills(job, object->type->def, member);
         uint32_t property = 0;
         if (is_outside && st_extra_property(object->type->def, member) < 0)

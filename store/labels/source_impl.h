@@ -89,7 +89,8 @@ typedef struct st_projection {
     int extra;   /* the position of `_extra` if it is needed, or -1 */
     bool stored; /* the part's columns are the result */
     bool for_groups, for_export;
-    bool has_points; /* the schema does */
+    bool marks_unspilled; /* a row without `_extra` may need the mark too */
+    bool has_points;      /* the schema does */
     st_converter scratch;
 } st_projection;
 

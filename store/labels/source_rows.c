@@ -45,6 +45,7 @@ sluice_status st_projection_begin(const st_source *source, const st_type_def *ty
         if (is_arrow && own->member && !own->same_type)
             (void)snprintf(own->stored_type, sizeof own->stored_type, "%s",
                            st_type_name(st_stored_type(source->schema, type, (uint32_t)own->at)));
+        ret_projection->marks_unspilled |= own->stored_type[0] && (own->as_text || source->state->for_export);
     }
     for (uint32_t i = 0; i < count; i++)
         ret_projection->columns[i].has_marks = may_mark && extra >= 0 && ret_projection->columns[i].at == extra;
@@ -142,7 +143,7 @@ static sluice_status append_marked(st_projection *projection, st_column_builder 
         st_projected *own = &projection->columns[i];
         const char *place = own->stored_type;
         const st_node *shown = NULL;
-        if (!own->member)
+        if (!own->member || st_node_member(&mark, own->member)) /* a scan may repeat a column */
             continue;
         if (st_column_is_null(stored[own->at], row)) {
             shown = st_extra_find(extra, own->member, strlen(own->member));
@@ -213,7 +214,8 @@ sluice_status st_project(st_projection *projection, const st_column *const *stor
     bool any = false;
     for (uint32_t i = 0; i < projection->count; i++) {
         st_projected *own = &projection->columns[i];
-        const bool plain = !own->labels && !own->has_marks && !(own->member && spills);
+        const bool is_marked = own->has_marks && (spills || projection->marks_unspilled);
+        const bool plain = !own->labels && !is_marked && !(own->member && spills);
         own->target = NULL;
         if (plain && own->at >= 0 && first == 0 && stored[own->at]->type == own->spec->type) {
             ret_columns[i] = *stored[own->at];

@@ -175,6 +175,12 @@ class EditedExports(ProgramTest):
             with self.subTest(mode=mode, is_parsed=rows is parsed):
                 self.graph.load({"P_Staff": rows}, mode=mode)
                 self.assertEqual(self.dump("G"), expected)
+        repeated = self.graph.to_arrow("P_Staff", columns=["b", "b", "_extra"])
+        self.assertEqual(max(text.count('"b":"_extra') for text in repeated["_extra"].to_pylist()), 1)
+        with self.assertRaisesRegex(sluice.SluiceError, "_extra has the member _stored"):
+            self.graph.mutate([{"op": "upsert", "node": "P_Staff", "set": row} for row in parsed])
+        self.graph.load({"P_Staff": [{**row, "b": "007"} for row in parsed]}, mode="upsert")
+        self.assertEqual([row["b"] for row in self.dump("G")], ["'007'"] * 3)
 
     def test_an_edited_cell_is_read_like_its_neighbours(self) -> None:
         self.create("d: date('2020-01-01'), z: 1", "d: 'soon', z: 'abc'")

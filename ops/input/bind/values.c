@@ -183,6 +183,19 @@ static void read_as_stated(const bind_input *input, uint32_t column)
         field->value.present = false;
 }
 
+/* May the cell still have the type that its row's mark gives? A number that was edited to 007 has become a code. */
+static bool has_marked_type(const imp_table *table, uint32_t column)
+{
+    const imp_column *given = &table->columns[column];
+    const wk_cell *cell = &table->cells[column];
+
+    if (cell->kind != WK_CELL_QUOTED || !given->is_marked)
+        return false;
+    if (!st_type_is_number(given->marked_type) || cell->length == 0 || cell->text[0] != '0')
+        return true;
+    return wk_nature_of(&table->dialect.spelling, cell).possible != 1u << ST_STRING;
+}
+
 void bind_read_value(const bind_state *binder, uint32_t column)
 {
     const bind_input *input = binder->input;
@@ -198,7 +211,7 @@ void bind_read_value(const bind_state *binder, uint32_t column)
         field->value.present = false;
     if (!field->value.present)
         return;
-    if (cell->kind == WK_CELL_QUOTED && given->is_marked && parse_as(input, column, given->marked_type))
+    if (has_marked_type(input->table, column) && parse_as(input, column, given->marked_type))
         return;
     field->value.type = field->type;
     if (floats && floats->value.bytes) {
