@@ -128,7 +128,7 @@ typedef enum st_form {
 sluice_status st_source_describe_as(st_source *source, st_form form, sluice_error *err);
 /* The same for an export of a type. In `_extra`, each row also gets the mark that worker/ingest/echo.h describes. */
 #define ST_EXPORT_MARK  "_stored"
-#define ST_MARK_AS_TEXT "_extra as text"
+#define ST_MARK_AS_TEXT "as_text"
 sluice_status st_source_describe_export(st_source *source, st_form form, sluice_error *err);
 /* The same for a source that names a type, if only these rows will be read. It reads no others. */
 sluice_status st_source_describe_rows(st_source *source, const st_row_places *places, st_form form, sluice_error *err);

@@ -176,7 +176,7 @@ class EditedExports(ProgramTest):
                 self.graph.load({"P_Staff": rows}, mode=mode)
                 self.assertEqual(self.dump("G"), expected)
         repeated = self.graph.to_arrow("P_Staff", columns=["b", "b", "_extra"])
-        self.assertEqual(max(text.count('"b":"_extra') for text in repeated["_extra"].to_pylist()), 1)
+        self.assertEqual(max(text.count('"int64"') for text in repeated["_extra"].to_pylist()), 1)
         with self.assertRaisesRegex(sluice.SluiceError, "_extra has the member _stored"):
             self.graph.mutate([{"op": "upsert", "node": "P_Staff", "set": row} for row in parsed])
         self.graph.load({"P_Staff": [{**row, "b": "007"} for row in parsed]}, mode="upsert")
