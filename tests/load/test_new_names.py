@@ -34,7 +34,8 @@ class NewNames(ProgramTest):
         for name, header in (("IS_IN", "Person.id,Place.id"), ("Visit", "person_id,days,placeId"),
                              ("Line", "orderID,item_sku,count"), ("knows", "person1_id,person2_id"),
                              ("VISITED", "days,nights,Person.id,Place.id"), ("LIVES_IN", "person,place"),
-                             ("FOLLOWS", "follower_id,followee_id"), ("RATING", "personID,sku,rating")):
+                             ("FOLLOWS", "follower_id,followee_id"), ("RATING", "personID,sku,rating"),
+                             ("PAID", "Person.id,Place.id,session_id"), ("ROLE", "Person.id,Place.id,role_code")):
             with self.subTest(name):
                 said = self.refused(4, "load", "G", self.input(name, header)).err
                 self.assertRegex(said, rf"for nodes, write :{name} \[kind-doubtful\]")

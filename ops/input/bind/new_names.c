@@ -6,8 +6,9 @@
  * A column refers to nodes if it names a label's key or unique property, as Person.id and orderID do. An identity is a column such
  * as `id`, an id or a number that is named after the input, a further id that names no label, or any other column that comes first.
  *
- * A name in capitals, such as WORKS_AT, is the usual spelling of a relationship type, so it needs less evidence. Its first column is
- * not taken for an identity, and each of its first two may name only a label or any id. One of them may name only a unique property.
+ * A name in capitals, such as WORKS_AT, is the usual spelling of a relationship type, so it needs less evidence. Its only identity is
+ * a column such as `id`, or an id that is named after it. Each of its first two columns may name only a label or any id, and one of them
+ * may name only a unique property.
  */
 #include "ops/input/bind/leader.h"
 #include "store/schema/nearest.h"
@@ -80,10 +81,10 @@ static reference find_reference(const st_schema *schema, const char *column)
     return best;
 }
 
-/* Does the column hold the ids or the labels of the input's own rows? */
+/* Does the column hold the ids or the labels of the input's own rows? Hidden columns do. */
 static bool describes_own_nodes(const bind_input *input, const wk_heading *heading, const char *column)
 {
-    return imp_has_word(heading, "ID LABEL") || wk_is_one_of(column, strlen(column), "id uuid _id _labels") ||
+    return imp_has_word(heading, "ID LABEL") || column[0] == '_' || wk_is_one_of(column, strlen(column), "id uuid") ||
            (imp_ends_in_id(column) && imp_refers_to(column, input->name));
 }
 
@@ -119,9 +120,9 @@ static bool find_likely_ends(bind_state *binder, const bind_input *input, refere
         const char *column = imp_format(binder->job, "%.*s", (int)heading->name.length, heading->name.text);
         if (imp_has_word(heading, "IGNORE"))
             continue;
-        if (describes_own_nodes(input, heading, column) || numbers_own_nodes(input, column))
+        if (describes_own_nodes(input, heading, column) || (!has_capitals && numbers_own_nodes(input, column)))
             return false;
-        if (count == 2 && imp_ends_in_id(column) && !find_reference(binder->base, column).rule)
+        if (count == 2 && !has_capitals && imp_ends_in_id(column) && !find_reference(binder->base, column).rule)
             return false;
         if (count == 2 || !column[0]) /* pandas writes its index without a name */
             continue;
