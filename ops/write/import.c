@@ -507,7 +507,7 @@ static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
         rdf_hint_at_blank_nodes(job, err);
 }
 
-/* Inference may detect endpoints that only a load by label can find (infer/generated_keys.c). */
+/* Inference may detect endpoints that only a load by label can find (ops/input/bind/detected_ends.c). */
 static sluice_status load_inputs(imp_job *job, co_load_result *result, sluice_error *err)
 {
     const co_load_options requested = job->options;
@@ -515,6 +515,7 @@ static sluice_status load_inputs(imp_job *job, co_load_result *result, sluice_er
 
     if (status != SLUICE_USAGE || !job->inference || !job->binds_edges)
         return status;
+    PF_TRY(bind_assume_endpoints(job, err));
     imp_forget_failure(job, result, err);
     job->inference = NULL;
     job->options = requested;

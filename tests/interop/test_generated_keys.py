@@ -58,6 +58,22 @@ class DetectedEndpoints(ProgramTest):
         self.done("import", "G", "[:R]=" + self.write("R.csv", "Source,Target\n2,7\n7,3\n"), "--mode", "sync")
         self.assertEqual(self.pairs(), [("bo", "rome"), ("rome", "cy")])
 
+    def test_no_file_gets_the_endpoints_of_another(self) -> None:
+        self.add_label("Place", "id,name\n1,rome\n2,oslo\n")
+        people = "R=" + self.write("1.csv", ":START_ID(Person),:END_ID(Person)\n3,2\n")
+        places = "R=" + self.write("2.csv", ":START_ID(Person),:END_ID(Place)\n1,2\n")
+        self.assertIn("one at a time", self.refused(2, "import", "G", places, people).err)
+        self.done("import", "G", people)
+        for mode in "insert", "sync":
+            self.assertIn("names nodes of Place", self.refused(4, "import", "G", places, "--mode", mode).err)
+        self.done("import", "G", places, "--endpoints", "R=Person,Place")
+        self.assertEqual(self.pairs(), [("ann", "oslo"), ("cy", "bo")])
+
+    def test_a_column_of_types_is_not_ignored(self) -> None:
+        self.add_label("Place", "id,name\n7,rome\n8,oslo\n")
+        file = self.write("R.csv", "source,source_type,target,target_type\n1,Person,7,Person\n2,Person,8,Place\n")
+        self.assertIn("target_type gives the endpoints several types", self.refused(4, "import", "G", file).err)
+
     def test_labels_may_share_a_table(self) -> None:
         shutil.rmtree(self.path("G"))
         self.done("init", "G", "--shared-types")

@@ -703,6 +703,19 @@ static bool may_be_unique_values(const endpoint *e)
     return false;
 }
 
+/* A load by label would ignore the column, and let each value choose its label. */
+static sluice_status refuse_type_column(const imp_group *group, int end, sluice_error *err)
+{
+    const imp_table *table = group->source->table;
+    const uint32_t column = group->endpoints[end].type_column;
+
+    if (!has_several_types(group, column))
+        return SLUICE_OK;
+    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT, "split the file by that column", err,
+                    "column %s gives the endpoints several types, but nodes with generated keys need one for each file",
+                    table->columns[column].name);
+}
+
 static sluice_status check_generated_keys(imp_inference *in, sluice_error *err)
 {
     const imp_group *edges = NULL;
@@ -718,9 +731,13 @@ static sluice_status check_generated_keys(imp_inference *in, sluice_error *err)
     PF_TRY(imp_need_all_rows(in->job, err));
     IMP_EACH (const imp_group, group, in->groups)
         for (int end = 0; has_candidates(group) && end < 2; end++)
-            PF_TRY(check_type_column(in, group, end, err));
+            PF_TRY(refuse_type_column(group, end, err));
     PF_TRY(imp_require_answers(in->job, err));
-    return imp_leave_to_binder(in, edges, err);
+    in->job->binds_edges = !imp_option(in->job, "plan-out")->given; /* ops/input/bind/detected_ends.c */
+    const char *hint = in->job->binds_edges ? NULL : "a plan cannot do that, so import the edges without one";
+    return imp_fail(edges->source->table, 0, SLUICE_USAGE, hint, err,
+                    "%s joins nodes with generated keys, which must be found by their unique values",
+                    edges->type->name);
 }
 
 /* ---- the step ---- */

@@ -8,7 +8,6 @@
  *   profile.c      what its values say: triples, and likely endpoints
  *   false_edges.c  nodes with columns that are named like endpoints
  *   links.c        foreign keys, and other rows that might become edges
- *   generated_keys.c  edges that only a load by label can take
  */
 #ifndef OPS_INPUT_INFER_QUESTIONS_H
 #define OPS_INPUT_INFER_QUESTIONS_H
@@ -50,14 +49,10 @@ typedef struct imp_reference { /* an endpoint column with values that no key has
 
 /* Looks for what else the endpoints refer to; assumes it or asks. *ret_found is false if nothing fits. */
 sluice_status imp_find_reference(imp_inference *in, const imp_reference *reference, bool *ret_found, sluice_error *err);
+/* The label of a group's endpoints, for ops/input/bind/detected_ends.c; "" if several are possible. */
+const char *imp_find_endpoint_label(const imp_group *group, int end);
 /* Applies --positions: the set of such a type then holds its row numbers. */
 sluice_status imp_number_rows(imp_inference *in, sluice_error *err);
-
-/* ---- generated_keys.c ---- */
-
-/* Always fails, because these edges need a load by label. Sets job->binds_edges if that load can take all inputs. */
-sluice_status imp_leave_to_binder(imp_inference *in, const imp_group *edges, sluice_error *err);
-const char *imp_find_endpoint_label(const imp_group *group, int end); /* endpoints.c; "" if several are possible */
 
 /* ---- integers.c ---- */
 
