@@ -507,21 +507,6 @@ static void add_hints(imp_job *job, sluice_status status, sluice_error *err)
         rdf_hint_at_blank_nodes(job, err);
 }
 
-/* Inference may detect endpoints that only a load by label can find (ops/input/bind/detected_ends.c). */
-static sluice_status load_inputs(imp_job *job, co_load_result *result, sluice_error *err)
-{
-    const co_load_options requested = job->options;
-    const sluice_status status = imp_load_by_name(job, plan_and_load, result, err);
-
-    if (status != SLUICE_USAGE || !job->inference || !job->binds_edges)
-        return status;
-    PF_TRY(bind_assume_endpoints(job, err));
-    imp_forget_failure(job, result, err);
-    job->inference = NULL;
-    job->options = requested;
-    return imp_load_by_name(job, plan_and_load, result, err);
-}
-
 static sluice_status import(imp_job *job, co_load_result *result, sluice_error *err)
 {
     op_call *call = job->call;
@@ -529,7 +514,7 @@ static sluice_status import(imp_job *job, co_load_result *result, sluice_error *
     PF_TRY(imp_check_opening(job, err));
     PF_TRY(imp_find_provisional(job, err));
     imp_forget_reads(job);
-    const sluice_status status = load_inputs(job, result, err);
+    const sluice_status status = imp_load_by_name(job, plan_and_load, result, err);
     add_hints(job, status, err);
     PF_TRY(status);
     if (reports_after_rejects(job) && !job->as_loaded)

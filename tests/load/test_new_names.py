@@ -35,7 +35,8 @@ class NewNames(ProgramTest):
                              ("Line", "orderID,item_sku,count"), ("knows", "person1_id,person2_id"),
                              ("VISITED", "days,nights,Person.id,Place.id"), ("LIVES_IN", "person,place"),
                              ("FOLLOWS", "follower_id,followee_id"), ("RATING", "personID,sku,rating"),
-                             ("PAID", "Person.id,Place.id,session_id"), ("ROLE", "Person.id,Place.id,role_code")):
+                             ("PAID", "Person.id,Place.id,session_id"), ("ROLE", "Person.id,Place.id,role_code"),
+                             ("WAS_AT", "Person.id,Place.id,_loaded_at")):
             with self.subTest(name):
                 said = self.refused(4, "load", "G", self.input(name, header)).err
                 self.assertRegex(said, rf"for nodes, write :{name} \[kind-doubtful\]")
@@ -49,7 +50,8 @@ class NewNames(ProgramTest):
                              ("FAQ", "question,person,place"), ("STAFF", "EMP_ID,DEPT_ID"),
                              ("BILL", "person_id,place_id,no:ID"), ("Stay", "person_id,place_id:IGNORE"),
                              ("Invoice", "person_id,invoice_number,orderID"), ("Line", "orderID,place_id,pay_id"),
-                             ("SKU", "sku,name"), ("A:B", "Person.id,Place.id")):
+                             ("SKU", "sku,name"), ("BOOKING", "BOOKING_NO,PERSON_ID,PLACE_ID"),
+                             ("A:B", "Person.id,Place.id")):
             with self.subTest(name):
                 self.assertNotIn("warning", self.done("load", "G", self.input(name, header)).err)
                 self.assertEqual(self.graph.count(":" + name), 1)

@@ -42,9 +42,6 @@ bool imp_may_bind_edges(const imp_job *job); /* it reads no input */
 /* Sets job->binds_edges if the open tables have links or endpoints at nodes with generated keys. */
 sluice_status imp_find_generated_ends(imp_job *job, sluice_error *err);
 sluice_status imp_bind_edges(imp_job *job, sluice_error *err); /* prepares those tables for the binder */
-/* After inference has set job->binds_edges and failed with `err`: assumes the endpoints that it has detected, and clears the error.
- * If a load by label cannot take the inputs, that error stays and gets a hint. */
-sluice_status bind_assume_endpoints(imp_job *job, sluice_error *err);
 
 /* From the names of the inputs and job->base. It reads no input. A label that has a declared table gets the name of that table
  * in job->options.inputs and job->tables, and keeps its own as `given_name`. */

@@ -57,18 +57,12 @@ static bool has_rows_of(const imp_job *job, const imp_table *table, const st_typ
 
 /* ---- endpoints ---- */
 
-/* The name under which the table's endpoints may be chosen. */
-static const char *find_choice_name(const imp_job *job, const imp_table *table)
-{
-    const char *name = bind_name_of(job, table->number);
-
-    return imp_choice(job, "endpoints", name) ? name : table->stem;
-}
-
 static const char *find_endpoints_choice(const imp_job *job, const imp_table *table)
 {
-    const char *choice = imp_choice(job, "endpoints", find_choice_name(job, table));
+    const char *choice = imp_choice(job, "endpoints", bind_name_of(job, table->number));
 
+    if (!choice)
+        choice = imp_choice(job, "endpoints", table->stem);
     return choice && strchr(choice, ',') ? choice : NULL;
 }
 
@@ -89,30 +83,6 @@ static sluice_status endpoints_need_binder(imp_job *job, const imp_table *table,
         *ret_need |= is_found_by_value(job->base, node);
     }
     return SLUICE_OK;
-}
-
-/* Only this command's own --endpoints may overrule a heading that names other nodes, as :END_ID(Place) and Place.id do. */
-static sluice_status check_heading(imp_job *job, const imp_table *table, uint32_t column, const char *label,
-                                   sluice_error *err)
-{
-    const wk_heading heading = imp_heading_of(table, column);
-    const char *name = find_choice_name(job, table), *dot = memchr(heading.name.text, '.', heading.name.length);
-    const st_type_def *nodes;
-    wk_name given = heading.space;
-    char word[PF_WORD_BYTES];
-
-    if (imp_find_choice(job, "endpoints", name)->origin == IMP_STATED)
-        return SLUICE_OK;
-    if (given.length == 0 && dot)
-        given = (wk_name){heading.name.text, (size_t)(dot - heading.name.text)};
-    const char *named = imp_format(job, "%.*s", (int)given.length, given.length ? given.text : "");
-    PF_TRY(find_nodes(job, named, &nodes, err));
-    if (!nodes || strcmp(named, label) == 0)
-        return SLUICE_OK;
-    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT,
-                    imp_format(job, "choose with --endpoints %s=FROM_LABEL,TO_LABEL", pf_word(word, name)), err,
-                    "column %s names nodes of %s, unlike the endpoints that an earlier import has remembered",
-                    table->columns[column].name, named);
 }
 
 /* Without names in the choice, only the usual ones count. Positions would silently reverse the edges of a renamed pair. */
@@ -139,7 +109,6 @@ static sluice_status mark_endpoints(imp_job *job, imp_table *table, const char *
     IMP_NEW(job, ends, 1);
     ends->are_stated = names[0] && names[1];
     for (int end = 0; end < 2; end++) {
-        PF_TRY(check_heading(job, table, columns[end], labels[end], err));
         ends->types[end] = st_schema_find(job->base, labels[end]);
         ends->columns[end] = imp_column_name(job, table, columns[end]);
         const char *prefix = end ? "to." : "from."; /* such a name chooses the property */

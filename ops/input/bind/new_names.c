@@ -84,7 +84,8 @@ static reference find_reference(const st_schema *schema, const char *column)
 /* Does the column hold the ids or the labels of the input's own rows? Hidden columns do. */
 static bool describes_own_nodes(const bind_input *input, const wk_heading *heading, const char *column)
 {
-    return imp_has_word(heading, "ID LABEL") || column[0] == '_' || wk_is_one_of(column, strlen(column), "id uuid") ||
+    return imp_has_word(heading, "ID LABEL") || st_hidden_find(column) ||
+           wk_is_one_of(column, strlen(column), "id uuid _id") ||
            (imp_ends_in_id(column) && imp_refers_to(column, input->name));
 }
 
@@ -118,17 +119,18 @@ static bool find_likely_ends(bind_state *binder, const bind_input *input, refere
     for (uint32_t i = 0; i < input->fields.count; i++) {
         const wk_heading *heading = &input->fields.items[i].parts;
         const char *column = imp_format(binder->job, "%.*s", (int)heading->name.length, heading->name.text);
+        /* Capitals show nothing if the columns have them too, as in the dump of an SQL database. */
+        const bool is_type_name = has_capitals && !is_in_capitals(column);
         if (imp_has_word(heading, "IGNORE"))
             continue;
-        if (describes_own_nodes(input, heading, column) || (!has_capitals && numbers_own_nodes(input, column)))
+        if (describes_own_nodes(input, heading, column) || (!is_type_name && numbers_own_nodes(input, column)))
             return false;
         if (count == 2 && !has_capitals && imp_ends_in_id(column) && !find_reference(binder->base, column).rule)
             return false;
         if (count == 2 || !column[0]) /* pandas writes its index without a name */
             continue;
         const reference found = find_reference(binder->base, column);
-        /* Capitals show nothing if the columns have them too, as in the dump of an SQL database. */
-        const bool needs_less = has_capitals && place++ < 2 && !is_in_capitals(column);
+        const bool needs_less = place++ < 2 && is_type_name;
         if (found.evidence >= (needs_less ? NAMES_SOME_ID : NAMES_ID_PROPERTY))
             ends[count++] = found;
         else if (count == 0 && !has_capitals)

@@ -23,7 +23,6 @@ typedef struct endpoint {
     candidate *candidates;
     uint32_t count;    /* 0: a question is open */
     const char *named; /* the one type that options or names allow; NULL */
-    const char *label; /* that the heading gives, if no type has that name; NULL */
     uint64_t found;    /* rows whose endpoint some candidate has */
     bool shared;       /* some endpoint is a key of several */
     imp_example missing;
@@ -49,21 +48,6 @@ static bool has_space(const imp_inference *in, const imp_type *node, const char 
 static bool has_generated_keys(const imp_type *node)
 {
     return node->known && st_has_generated_key(node->known) && !(node->key_count && node->key[0]->values.count > 0);
-}
-
-/* Keeps the candidates whose nodes statements may have given the label, if there are any. */
-static bool narrow_by_label(endpoint *e, const char *label)
-{
-    uint32_t kept = 0;
-
-    for (const candidate *c = e->candidates; c < e->candidates + e->count; c++)
-        if (has_generated_keys(c->node) && st_type_may_have_label(c->node->known, label))
-            e->candidates[kept++] = *c;
-    if (kept == 0)
-        return false;
-    e->count = kept;
-    e->label = label;
-    return true;
 }
 
 typedef enum clue { BY_SPACE, BY_COLUMN, BY_NAME, BY_NAMED_KEY } clue;
@@ -280,8 +264,6 @@ static sluice_status find_candidates(imp_inference *in, imp_group *group, int en
                               narrow(in, e, BY_COLUMN, stated ? stated : heading.name.text);
     if (!named && !chosen && !stated)
         named = narrow(in, e, BY_NAME, group->file_ends[end]);
-    if (!named && !chosen && stated)
-        named = narrow_by_label(e, stated);
     const char *wanted = chosen ? chosen : stated;
     e->named = named && e->count == 1 ? e->candidates->node->name : NULL;
     if (e->count > 0 && (named || !wanted || (!chosen && job->schema_only)))
@@ -682,18 +664,6 @@ static void imply_bare_nodes(const imp_job *job, const imp_group *group)
 
 /* ---- nodes with generated keys ---- */
 
-const char *imp_find_endpoint_label(const imp_group *group, int end)
-{
-    const endpoint *e = &group->endpoints[end];
-    const imp_type *node = e->candidates->node;
-
-    if (e->label)
-        return e->label;
-    if (e->count > 1 || (has_generated_keys(node) && !st_type_has_label(node->known, node->name)))
-        return "";
-    return node->name;
-}
-
 /* Are some endpoints no keys, although they may mean nodes with generated keys? */
 static bool may_be_unique_values(const endpoint *e)
 {
@@ -703,24 +673,24 @@ static bool may_be_unique_values(const endpoint *e)
     return false;
 }
 
-/* A load by label would ignore the column, and let each value choose its label. */
-static sluice_status refuse_type_column(const imp_group *group, int end, sluice_error *err)
+/* The endpoint in a suggested --endpoints. A heading such as :START_ID needs no column. */
+static const char *suggest_endpoint(imp_job *job, const imp_group *group, int end)
 {
-    const imp_table *table = group->source->table;
-    const uint32_t column = group->endpoints[end].type_column;
+    const char *label = end ? "TO_LABEL" : "FROM_LABEL";
+    const char *column = group->source->table->columns[group->ends[end]].name;
 
-    if (!has_several_types(group, column))
-        return SLUICE_OK;
-    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT, "split the file by that column", err,
-                    "column %s gives the endpoints several types, but nodes with generated keys need one for each file",
-                    table->columns[column].name);
+    return strchr(column, ':') ? label : imp_format(job, "%s:%s", label, column);
 }
 
+/* A plan maps endpoints only to keys. With --endpoints, a load by label finds unique values (ops/input/bind/chosen_edges.c). That
+ * flag overrules the headers of all files of the type, also on later nights, so it is never guessed. */
 static sluice_status check_generated_keys(imp_inference *in, sluice_error *err)
 {
+    imp_job *job = in->job;
     const imp_group *edges = NULL;
+    char word[PF_WORD_BYTES];
 
-    if (in->job->options.mode == CO_LOAD_DELETE || (in->job->schema_only && !in->job->as_loaded))
+    if (job->options.mode == CO_LOAD_DELETE || (job->schema_only && !job->as_loaded))
         return SLUICE_OK;
     IMP_EACH (const imp_group, group, in->groups)
         for (int end = 0; has_candidates(group) && end < 2; end++)
@@ -728,16 +698,14 @@ static sluice_status check_generated_keys(imp_inference *in, sluice_error *err)
                 edges = group;
     if (!edges)
         return SLUICE_OK;
-    PF_TRY(imp_need_all_rows(in->job, err));
-    IMP_EACH (const imp_group, group, in->groups)
-        for (int end = 0; has_candidates(group) && end < 2; end++)
-            PF_TRY(refuse_type_column(group, end, err));
-    PF_TRY(imp_require_answers(in->job, err));
-    in->job->binds_edges = !imp_option(in->job, "plan-out")->given; /* ops/input/bind/detected_ends.c */
-    const char *hint = in->job->binds_edges ? NULL : "a plan cannot do that, so import the edges without one";
-    return imp_fail(edges->source->table, 0, SLUICE_USAGE, hint, err,
-                    "%s joins nodes with generated keys, which must be found by their unique values",
-                    edges->type->name);
+    PF_TRY(imp_need_all_rows(job, err));
+    PF_TRY(imp_require_answers(job, err));
+    pf_word(word, imp_format(job, "%s=%s,%s", edges->type->name, suggest_endpoint(job, edges, 0),
+                             suggest_endpoint(job, edges, 1)));
+    return imp_fail(
+        edges->source->table, 0, SLUICE_CONSTRAINT_ENDPOINT,
+        imp_format(job, "to find nodes by a unique constraint, import the edges alone with --endpoints %s", word), err,
+        "some endpoints of %s are no keys, and may be the values of nodes with generated keys", edges->type->name);
 }
 
 /* ---- the step ---- */

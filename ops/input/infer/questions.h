@@ -49,8 +49,6 @@ typedef struct imp_reference { /* an endpoint column with values that no key has
 
 /* Looks for what else the endpoints refer to; assumes it or asks. *ret_found is false if nothing fits. */
 sluice_status imp_find_reference(imp_inference *in, const imp_reference *reference, bool *ret_found, sluice_error *err);
-/* The label of a group's endpoints, for ops/input/bind/detected_ends.c; "" if several are possible. */
-const char *imp_find_endpoint_label(const imp_group *group, int end);
 /* Applies --positions: the set of such a type then holds its row numbers. */
 sluice_status imp_number_rows(imp_inference *in, sluice_error *err);
 
