@@ -182,6 +182,16 @@ class EditedExports(ProgramTest):
         self.graph.load({"P_Staff": [{**row, "b": "007"} for row in parsed]}, mode="upsert")
         self.assertEqual([row["b"] for row in self.dump("G")], ["'007'"] * 3)
 
+    def test_a_repeated_sync_of_a_scan_keeps_the_integers_that_it_has_widened(self) -> None:
+        self.create("a: 0", "a: 2.5")
+        rows = [{**row, "a": 26} if row["k"] else row for row in self.graph.to_arrow("P").to_pylist()]
+        self.graph.load({"P": rows}, mode="sync")
+        self.assertIsNone(self.graph.load({"P": rows}, mode="sync").commit)
+        self.assertEqual([row["a"] for row in self.dump("G")], ["0", "26"])
+        self.graph.query("MATCH (p:P {k: 0}) SET p.a = 9007199254740993")
+        self.graph.load({"P": [{**row, "a": 2.0**53} for row in rows if not row["k"]]}, mode="upsert")
+        self.assertEqual(self.dump("G")[0]["a"], "9007199254740992.0")
+
     def test_an_edited_cell_is_read_like_its_neighbours(self) -> None:
         self.create("d: date('2020-01-01'), z: 1", "d: 'soon', z: 'abc'")
         self.done("export", "G", "out")

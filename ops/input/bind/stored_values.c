@@ -14,7 +14,8 @@
 #include "store/schema/points.h"
 #include <inttypes.h>
 
-#define LOOKALIKES 2u /* their set among job->keys */
+#define LOOKALIKES 2u                 /* their set among job->keys */
+#define EXACT_MAX  (INT64_C(1) << 53) /* a float holds every integer up to this one */
 
 static bool is_uniform(const st_source *source, const bind_field *field, const char *name)
 {
@@ -72,6 +73,20 @@ static sluice_status equals_json(bind_state *binder, uint32_t column, st_typed s
     return SLUICE_OK;
 }
 
+/* The type in which the scan wrote a stored value. The floats that made it write 10 as 10.0 may be gone by now, as in a sync that is
+ * repeated. */
+static st_type find_scan_type(const bind_input *input, const bind_field *field, st_typed stored)
+{
+    if (field->scanned->type == ST_JSON)
+        return stored.type;
+    if (!input->from_scan || field->scanned->type != ST_INT64 || stored.type != ST_INT64 ||
+        field->value.type != ST_FLOAT64)
+        return field->scanned->type;
+    int64_t integer;
+    memcpy(&integer, stored.datum.bytes, sizeof integer);
+    return integer >= -EXACT_MAX && integer <= EXACT_MAX ? ST_FLOAT64 : ST_INT64;
+}
+
 /* As in a column of one kind. The property may have gained other kinds since the scan. */
 static sluice_status equals_typed(bind_state *binder, uint32_t column, st_typed stored, bool *ret_equal,
                                   sluice_error *err)
@@ -79,7 +94,7 @@ static sluice_status equals_typed(bind_state *binder, uint32_t column, st_typed 
     const bind_input *input = binder->input;
     const wk_cell *cell = &input->table->cells[column];
     const bool mixed = input->fields.items[column].scanned->type == ST_JSON;
-    const st_type type = mixed ? stored.type : input->fields.items[column].scanned->type;
+    const st_type type = find_scan_type(input, &input->fields.items[column], stored);
     st_datum given = {cell->text, cell->length};
 
     if (type == ST_ANY_LIST || (cell->kind == WK_CELL_STORED && input->table->columns[column].stored != type) ||
