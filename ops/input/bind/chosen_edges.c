@@ -13,6 +13,8 @@
 #include "ops/input/import/links.h"
 #include "ops/input/import/recall.h"
 #include "ops/input/import/record.h"
+#include "ops/input/infer/questions.h"
+#include "store/schema/nearest.h"
 
 /* ---- the types of names ---- */
 
@@ -40,15 +42,6 @@ static bool constrains(const st_rule *rule, const st_type_def *type)
     return st_rule_is_constraint(rule) && st_rule_extent(rule, type) != ST_NO_ROWS;
 }
 
-/* Can a file name these nodes only by a unique value? `type` may be NULL. */
-static bool is_found_by_value(const st_schema *schema, const st_type_def *type)
-{
-    for (uint32_t i = 0; type && st_has_generated_key(type) && i < schema->rule_count; i++)
-        if (constrains(&schema->rules[i], type))
-            return true;
-    return false;
-}
-
 /* Has the table rows of this type, without their generated keys? */
 static bool has_rows_of(const imp_job *job, const imp_table *table, const st_type_def *type)
 {
@@ -57,12 +50,18 @@ static bool has_rows_of(const imp_job *job, const imp_table *table, const st_typ
 
 /* ---- endpoints ---- */
 
+/* The name under which the table's endpoints may be chosen. */
+static const char *find_choice_name(const imp_job *job, const imp_table *table)
+{
+    const char *name = bind_name_of(job, table->number);
+
+    return imp_choice(job, "endpoints", name) ? name : table->stem;
+}
+
 static const char *find_endpoints_choice(const imp_job *job, const imp_table *table)
 {
-    const char *choice = imp_choice(job, "endpoints", bind_name_of(job, table->number));
+    const char *choice = imp_choice(job, "endpoints", find_choice_name(job, table));
 
-    if (!choice)
-        choice = imp_choice(job, "endpoints", table->stem);
     return choice && strchr(choice, ',') ? choice : NULL;
 }
 
@@ -80,9 +79,36 @@ static sluice_status endpoints_need_binder(imp_job *job, const imp_table *table,
 
     for (int end = 0; choice && end < 2; end++) {
         PF_TRY(find_nodes(job, endpoint_label(job, choice, end), &node, err));
-        *ret_need |= is_found_by_value(job->base, node);
+        *ret_need |= imp_is_found_by_value(job->base, node);
     }
     return SLUICE_OK;
+}
+
+/* Only this command's own --endpoints may overrule a heading that names other nodes, as :END_ID(Place) and Place.id do. */
+static sluice_status check_heading(imp_job *job, const imp_table *table, uint32_t column, const char *label,
+                                   sluice_error *err)
+{
+    const wk_heading heading = imp_heading_of(table, column);
+    const char *name = find_choice_name(job, table), *dot = memchr(heading.name.text, '.', heading.name.length);
+    const st_type_def *nodes;
+    wk_name given = heading.space;
+    char word[PF_WORD_BYTES];
+
+    if (!label[0] || imp_find_choice(job, "endpoints", name)->origin == IMP_STATED)
+        return SLUICE_OK;
+    if (given.length == 0 && dot)
+        given = (wk_name){heading.name.text, (size_t)(dot - heading.name.text)};
+    const char *named = imp_format(job, "%.*s", (int)given.length, given.length ? given.text : "");
+    if (!named[0] || imp_is_similar(named, label))
+        return SLUICE_OK;
+    const char *nearest = st_schema_nearest(job->base, named);
+    PF_TRY(find_nodes(job, nearest && imp_is_similar(nearest, named) ? nearest : named, &nodes, err));
+    if (!nodes)
+        return SLUICE_OK;
+    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT,
+                    imp_format(job, "choose with --endpoints %s=FROM_LABEL,TO_LABEL", pf_word(word, name)), err,
+                    "column %s names nodes of %s, unlike the endpoints that an earlier import has remembered",
+                    table->columns[column].name, named);
 }
 
 /* Without names in the choice, only the usual ones count. Positions would silently reverse the edges of a renamed pair. */
@@ -109,6 +135,7 @@ static sluice_status mark_endpoints(imp_job *job, imp_table *table, const char *
     IMP_NEW(job, ends, 1);
     ends->are_stated = names[0] && names[1];
     for (int end = 0; end < 2; end++) {
+        PF_TRY(check_heading(job, table, columns[end], labels[end], err));
         ends->types[end] = st_schema_find(job->base, labels[end]);
         ends->columns[end] = imp_column_name(job, table, columns[end]);
         const char *prefix = end ? "to." : "from."; /* such a name chooses the property */
@@ -176,8 +203,8 @@ static bool link_needs_binder(const imp_job *job, const imp_bound_link *link)
         has_sources |= has_rows_of(job, table, link->ends[0]);
         has_targets |= has_rows_of(job, table, link->ends[1]);
     }
-    return has_sources && (is_found_by_value(job->base, link->ends[0]) ||
-                           (has_targets && is_found_by_value(job->base, link->ends[1])));
+    return has_sources && (imp_is_found_by_value(job->base, link->ends[0]) ||
+                           (has_targets && imp_is_found_by_value(job->base, link->ends[1])));
 }
 
 static sluice_status refuse_link(const imp_table *table, const imp_bound_link *link, const char *cause,

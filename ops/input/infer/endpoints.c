@@ -7,6 +7,7 @@
 #include "ops/input/import/record.h"
 #include "ops/input/infer/questions.h"
 #include "ops/input/infer/type_list.h"
+#include "store/schema/rules.h"
 
 #define PROBED_ROWS   64u
 #define COUNTED_ROWS  2048u /* after so many, the types are counted once for each COUNTED_PAIRS new pairs */
@@ -664,12 +665,30 @@ static void imply_bare_nodes(const imp_job *job, const imp_group *group)
 
 /* ---- nodes with generated keys ---- */
 
-/* Are some endpoints no keys, although they may mean nodes with generated keys? */
-static bool may_be_unique_values(const endpoint *e)
+bool imp_is_found_by_value(const st_schema *schema, const st_type_def *type)
 {
-    for (const candidate *c = e->candidates; e->missing.shown && c < e->candidates + e->count; c++)
-        if (has_generated_keys(c->node) && (c->hits > 0 || !e->found))
+    if (!type || !st_has_generated_key(type))
+        return false;
+    for (const st_rule *rule = schema->rules; rule < schema->rules + schema->rule_count; rule++)
+        if (st_rule_is_constraint(rule) && st_rule_extent(rule, type) != ST_NO_ROWS)
             return true;
+    return false;
+}
+
+/* Are the endpoints probably unique values of nodes with generated keys, or would they become the keys of new such nodes? */
+static bool may_be_unique_values(const imp_inference *in, const imp_group *group, int end)
+{
+    const endpoint *e = &group->endpoints[end];
+    const char *known = known_endpoint(in, group, end);
+
+    for (const candidate *c = e->candidates; e->missing.shown && c < e->candidates + e->count; c++) {
+        const bool is_likely = !e->found && (!known || strcmp(known, c->node->name) == 0);
+        if (!has_generated_keys(c->node) || (c->hits == 0 && !is_likely))
+            continue;
+        if (imp_creates_nodes(group->source->table, c->node) ||
+            (is_likely && imp_is_found_by_value(in->job->base, c->node->known)))
+            return true;
+    }
     return false;
 }
 
@@ -683,29 +702,34 @@ static const char *suggest_endpoint(imp_job *job, const imp_group *group, int en
 }
 
 /* A plan maps endpoints only to keys. With --endpoints, a load by label finds unique values (ops/input/bind/chosen_edges.c). That
- * flag overrules the headers of all files of the type, also on later nights, so it is never guessed. */
+ * flag applies to all rows and files of the type, also on later nights, so it is never guessed. */
 static sluice_status check_generated_keys(imp_inference *in, sluice_error *err)
 {
     imp_job *job = in->job;
     const imp_group *edges = NULL;
-    char word[PF_WORD_BYTES];
+    char input[PF_WORD_BYTES], word[PF_WORD_BYTES];
 
     if (job->options.mode == CO_LOAD_DELETE || (job->schema_only && !job->as_loaded))
         return SLUICE_OK;
     IMP_EACH (const imp_group, group, in->groups)
         for (int end = 0; has_candidates(group) && end < 2; end++)
-            if (!edges && may_be_unique_values(&group->endpoints[end]))
+            if (!edges && may_be_unique_values(in, group, end))
                 edges = group;
     if (!edges)
         return SLUICE_OK;
     PF_TRY(imp_need_all_rows(job, err));
     PF_TRY(imp_require_answers(job, err));
+    const imp_table *table = edges->source->table;
+    pf_word(input, imp_format(job, "%s=%s", edges->type->name, table->given.path));
     pf_word(word, imp_format(job, "%s=%s,%s", edges->type->name, suggest_endpoint(job, edges, 0),
                              suggest_endpoint(job, edges, 1)));
-    return imp_fail(
-        edges->source->table, 0, SLUICE_CONSTRAINT_ENDPOINT,
-        imp_format(job, "to find nodes by a unique constraint, import the edges alone with --endpoints %s", word), err,
-        "some endpoints of %s are no keys, and may be the values of nodes with generated keys", edges->type->name);
+    const char *hint = imp_format(job,
+                                  "if all rows join the same two labels, and those have unique constraints, "
+                                  "import only %s --endpoints %s",
+                                  input, word);
+    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT, hint, err,
+                    "some endpoints of %s are no keys, and may be the values of nodes with generated keys",
+                    edges->type->name);
 }
 
 /* ---- the step ---- */

@@ -49,6 +49,8 @@ typedef struct imp_reference { /* an endpoint column with values that no key has
 
 /* Looks for what else the endpoints refer to; assumes it or asks. *ret_found is false if nothing fits. */
 sluice_status imp_find_reference(imp_inference *in, const imp_reference *reference, bool *ret_found, sluice_error *err);
+/* Can a file name these nodes only by a unique value? `type` may be NULL. */
+bool imp_is_found_by_value(const st_schema *schema, const st_type_def *type);
 /* Applies --positions: the set of such a type then holds its row numbers. */
 sluice_status imp_number_rows(imp_inference *in, sluice_error *err);
 
