@@ -105,10 +105,11 @@ static sluice_status check_heading(imp_job *job, const imp_table *table, uint32_
     PF_TRY(find_nodes(job, nearest && imp_is_similar(nearest, named) ? nearest : named, &nodes, err));
     if (!nodes)
         return SLUICE_OK;
-    return imp_fail(table, 0, SLUICE_CONSTRAINT_ENDPOINT,
-                    imp_format(job, "choose with --endpoints %s=FROM_LABEL,TO_LABEL", pf_word(word, name)), err,
-                    "column %s names nodes of %s, unlike the endpoints that an earlier import has remembered",
-                    table->columns[column].name, named);
+    return imp_fail(
+        table, 0, SLUICE_CONSTRAINT_ENDPOINT,
+        imp_format(job, "import this file alone, with --endpoints %s=FROM_LABEL,TO_LABEL", pf_word(word, name)), err,
+        "column %s names nodes of %s, unlike the endpoints that an earlier import has remembered",
+        table->columns[column].name, named);
 }
 
 /* Without names in the choice, only the usual ones count. Positions would silently reverse the edges of a renamed pair. */
